@@ -46,6 +46,7 @@ Client::Client(Env& env, VfsOptions options)
       writeBehind_(session_, cache_, oplog_, directoryLeases_, credits_, tasks_),
       mutations_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, tasks_),
       metadata_(session_, kernel_, cache_, oplog_),
+      statfs_(session_, kernel_, metadata_),
       blockIds_(session_, mutations_, tasks_),
       accessSender_(directoryLeases_, mutations_),
       files_(session_.clock(), kernel_.inodes(), leaseRegistry_, tasks_, options_.memoryBytes / 8,
@@ -99,7 +100,7 @@ Client::Client(Env& env, VfsOptions options)
       copies_(session_, metadata_, refs_, openFiles_, lookups_, creator_, namespace_, copyWriter_),
       recovery_(session_, kernel_, files_, locks_, sqlite_, leases_, replay_, copies_, tasks_,
                 options_.recoversWork),
-      quotas_(metadata_, credits_, soft_, options_.readOnly),
+      quotas_(metadata_, statfs_, credits_, soft_, options_.readOnly),
       pastTree_(metadata_, cache_),
       snaps_(attributes_, setter_, refs_, lookups_, namespace_, directories_, pastTree_,
              options_.snapName),
@@ -425,6 +426,7 @@ kj::Promise<Outcome<uint32_t>> Client::write(FileHandle handle, uint64_t offset,
                                              kj::Array<kj::byte> data, WriteHow how,
                                              kj::Maybe<Caller> unprivileged) {
   if (isReadOnly()) return Outcome<uint32_t>(Errno::RO_FS);
+  session_.noteChange();
   auto bytes = data.size();
   auto work = [=, this, data = kj::mv(data), unprivileged = kj::mv(unprivileged)]() mutable {
     return writes_.write(handle, offset, kj::mv(data), how, kj::mv(unprivileged));
@@ -436,6 +438,7 @@ kj::Promise<Errno> Client::fallocate(FileHandle handle, SpaceChange change, uint
                                      uint64_t bytes, bool keepSize,
                                      kj::Maybe<Caller> unprivileged) {
   if (isReadOnly()) return Errno::RO_FS;
+  session_.noteChange();
   uint64_t reach = keepSize || change == SpaceChange::PUNCH ? 0 : bytes;
   auto work = [=, this]() {
     return writes_.fallocate(handle, change, offset, bytes, keepSize, unprivileged)
@@ -450,6 +453,7 @@ kj::Promise<Outcome<uint64_t>> Client::copyRange(FileHandle from, uint64_t fromO
                                                  FileHandle to, uint64_t toOffset, uint64_t bytes,
                                                  kj::Maybe<Caller> unprivileged) {
   if (isReadOnly()) return Outcome<uint64_t>(Errno::RO_FS);
+  session_.noteChange();
   return soft_(kernelCalls_.extend(to, toOffset, [=, this]() -> kj::Promise<Outcome<uint64_t>> {
     if (!isPast(from))
       return writes_.copyRange(from, fromOffset, to, toOffset, bytes, unprivileged);

@@ -134,6 +134,7 @@ class Client final : public Vfs {
   WriteBehind writeBehind_;
   Mutations mutations_;
   MetadataClient metadata_;
+  StatfsCache statfs_;
   BlockIdCache blockIds_;
   AccessSender accessSender_;
   // file/

@@ -144,6 +144,7 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
     auto answer = kj::mv(KJ_ASSERT_NONNULL(tried.value));
     auto err = answer.getErr();
     cache_.changed(answer.getCount());
+    if (!command.getDo().isAccessed()) session_.noteChange();
     if (err == Errno::OK && answer.getOutcome().getErr() == Errno::AGAIN) {
       // It waits for recalls, whose commits need the window to move on (Q3).
       if (!fulfiller->isWaiting()) co_return;

@@ -47,6 +47,7 @@ void OpLog::append(LoggedCommand logged, schema::Session::ApplyResults::Reader p
   bytes_ += one->bytes;
   record(one->logged);
   queue_.push_back(kj::mv(one));
+  session_.noteChange();
   if (bytes_ >= kHurryBytes || queue_.size() >= kHurryCommands) hurry();
   if (!std::exchange(sending_, true)) tasks_.add(sendAll());
 }

@@ -65,7 +65,7 @@ kj::Promise<Errno> QuotaClient::set(InodeId directory, Usage limit, Caller calle
 }
 
 Task<Outcome<FsStat>> QuotaClient::statfs(InodeId ino) {
-  auto stat = co_await soft_(metadata_.statfs(ino));
+  auto stat = co_await soft_(statfs_.get(ino));
   if (!stat.ok()) co_return stat.err();
   for (auto* bytes : {&stat->bytesFree, &stat->bytesInQuota})
     *bytes -= kj::min(*bytes, credits_.uncommittedBytes(stat->quota));

@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: Client.
 
 #include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/meta/statfs_cache.h"
 #include "fuse-client/vfs/quotas.h"
 #include "fuse-client/vfs/soft_timeout.h"
 
@@ -11,8 +12,9 @@ namespace dfs {
 
 class QuotaClient final : public Quotas {
  public:
-  QuotaClient(MetadataClient& metadata, QuotaCredits& credits, SoftTimeout soft, bool readOnly)
-      : metadata_(metadata), credits_(credits), soft_(soft), readOnly_(readOnly) {}
+  QuotaClient(MetadataClient& metadata, StatfsCache& statfs, QuotaCredits& credits,
+              SoftTimeout soft, bool readOnly)
+      : metadata_(metadata), statfs_(statfs), credits_(credits), soft_(soft), readOnly_(readOnly) {}
   KJ_DISALLOW_COPY(QuotaClient);
 
   kj::Promise<Outcome<DirectoryUsage>> usage(InodeId directory, Freshness freshness) override;
@@ -24,6 +26,7 @@ class QuotaClient final : public Quotas {
   Task<Outcome<std::vector<DirectoryUsage>>> listAll(InodeId directory, Caller caller);
 
   MetadataClient& metadata_;
+  StatfsCache& statfs_;
   QuotaCredits& credits_;
   const SoftTimeout soft_;
   const bool readOnly_;

@@ -418,6 +418,11 @@ void Session::restore(schema::ClientState::SessionState::Reader from) {
   setSession(fresh_ ? id_.value : from.getId());
 }
 
+void Session::noteChange() {
+  ++changes_;
+  lastChangeMs_ = env_.clock.bootMs();
+}
+
 // --- request ids ---
 
 Session::Request::Request(Session& session)

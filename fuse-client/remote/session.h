@@ -29,6 +29,7 @@
 
 #include <atomic>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 namespace dfs {
@@ -82,6 +83,7 @@ class Session {
   }                                      // the name server's number for the last one
   void disconnect(uint64_t connection);  // if it is still the current one
   kj::Promise<void> whenDisconnected(uint64_t connection);
+  bool hasCacheRightFrom(uint64_t connection);  // it is the current one, and M2 holds
 
   // --- what the name server said at the last attach
   Moment term() const { return term_; }
@@ -127,6 +129,11 @@ class Session {
   kj::Promise<void> windowOpens() { return window_.opens(); }     // check mayRequest() again
   uint64_t answeredUpTo() const { return window_.oldest() - 1; }  // REQUIRES: a Request exists
 
+  // --- what may have changed the space that is used (M12). ask() notes every reply but those to queries.
+  void noteChange();
+  uint64_t changes() const { return changes_; }
+  uint64_t lastChangeMs() const { return lastChangeMs_; }  // bootMs; 0: none
+
   // --- statistics
   void countCall() { ++calls_; }
   uint64_t calls() const { return calls_; }  // without renewals and the view's
@@ -139,7 +146,6 @@ class Session {
   static constexpr uint64_t kLastBackoffMs = 1000;
   static constexpr uint64_t kSilenceMs = 5'000;
 
-  bool hasCacheRightFrom(uint64_t connection);
   template <typename Query> bool markUnconfirmed(Query& request);  // false: it is not eligible
 
   Task<void> live();
@@ -195,6 +201,8 @@ class Session {
   View view_;
   uint64_t sessionView_ = 0;
   uint64_t calls_ = 0;
+  uint64_t changes_ = 0;
+  uint64_t lastChangeMs_ = 0;
   RequestWindow window_{kAnswerWindow};
 
   Signal changed_;      // attached, lost, ended, renewed
@@ -241,6 +249,10 @@ Task<capnp::Response<Results>> Session::ask(Make make, kj::Maybe<kj::Promise<voi
       continue;
     }
     auto answer = kj::mv(KJ_ASSERT_NONNULL(tried.value));
+    constexpr bool isQuery = requires {
+      request.setUnconfirmed(true);
+    };
+    if (!isQuery && !std::is_same_v<Results, schema::Session::StatfsResults>) noteChange();
     auto err = answer.getErr();
     if (err == Errno::NOT_LEADER) {
       disconnect(number);

@@ -21,7 +21,10 @@ struct FileCluster : History {
     startNames();
   }
   DirHandle rootOf(uint32_t i) { return *get(vfs(i).opendir(kRootInode)); }
-  uint64_t inodesFree() { return get(vfs(1).statfs())->inodesFree; }
+  uint64_t inodesFree() {
+    pass(1000);  // M12
+    return get(vfs(1).statfs())->inodesFree;
+  }
 };
 
 TEST(FileHistories, G4AnUnnamedFileWhoseMakerHasNotHeardOfItIsKept) {
