@@ -3,6 +3,7 @@
 // Thread: main's, which runs the loop. Flags: --help.
 
 #include "common/async/task.h"
+#include "common/base/buffer_pool.h"
 #include "common/host/data_owner.h"
 #include "common/host/key_directory.h"
 #include "common/host/launch.h"
@@ -146,6 +147,7 @@ dfs::Task<kj::Own<dfs::RealEnv>> enter(kj::AsyncIoContext* io, Options* o) {
 
 int serve(Options& o) {
   auto io = kj::setupAsyncIo();
+  dfs::BufferPool buffers(io.provider->getTimer());
   using Entered = kj::Maybe<kj::Own<dfs::RealEnv>>;
   kj::Promise<kj::Own<dfs::RealEnv>> entering = enter(&io, &o);
   auto entered = entering.then([](kj::Own<dfs::RealEnv> real) -> Entered { return kj::mv(real); })

@@ -3,8 +3,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kPingAfterMs = 4'000;   // a call that takes so long makes us ask whether
-constexpr uint64_t kPingAnswerMs = 5'000;  // the daemon is there at all
+constexpr uint64_t kPingAnswerMs = 5'000;  // then the daemon is not there at all
 constexpr uint64_t kDirectMs = 1'500;      // to be reached directly, before others are asked
 constexpr uint64_t kPauseMs = 200;         // between rounds
 constexpr uint32_t kAskedAtOnce = 3;       // of the others, in each round
@@ -78,13 +77,17 @@ StoreDoors::Entry& StoreDoors::entry(NodeId node) {
 }
 
 kj::Promise<schema::StorageDaemon::Client> StoreDoors::storage(NodeId node, bool bulk) {
+  auto connected = connectedStorage(node, bulk);
+  KJ_IF_MAYBE(storage, connected) return kj::mv(*storage);
+  return open(node, bulk);
+}
+
+kj::Maybe<schema::StorageDaemon::Client> StoreDoors::connectedStorage(NodeId node, bool bulk) {
   auto& to = entry(node);
   auto& peer = to.peer(bulk);
   auto& known = to.opened[bulk];
-  if (peer.isConnected() && known.connection == peer.connectionNumber()) {
-    KJ_IF_MAYBE(storage, known.storage) return *storage;
-  }
-  return open(node, bulk);
+  if (!peer.isConnected() || known.connection != peer.connectionNumber()) return nullptr;
+  return known.storage;
 }
 
 kj::Promise<schema::StorageDaemon::Client> StoreDoors::open(NodeId node, bool bulk) {

@@ -26,6 +26,9 @@ class StoreDoors final {
 
   kj::Promise<schema::StorageDaemon::Client> storage(NodeId node, bool bulk);
   // Waits as long as it takes: the caller bounds it. `bulk`: large transfers have a connection of their own.
+  kj::Maybe<schema::StorageDaemon::Client> connectedStorage(NodeId node, bool bulk);
+  // The same without waiting. Null unless the daemon is connected directly.
+  static constexpr uint64_t kPingAfterMs = 4'000;  // a call that takes so long makes us ask
   Task<void> watchSilence(NodeId node, bool bulk);
   // Beside a call: breaks with DISCONNECTED when the daemon does not even answer a ping. A call may
   // take long (a sync of much data, a chain that waits); silence is something else.

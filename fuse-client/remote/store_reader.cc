@@ -54,8 +54,12 @@ Task<Outcome<kj::Array<kj::byte>>> StoreReader::readFrom(NodeId node, Reading wh
   auto beganMs = env_.clock.bootMs();
   KJ_DEFER(latency_.record(node, beganMs, env_.clock.bootMs()));
   ++calls_.counts().calls;
-  auto client = co_await withTimeout(env_, timeoutMs, calls_.doors().storage(node, bulk));
-  auto request = client.readRequest();
+  auto client = calls_.doors().connectedStorage(node, bulk);
+  bool mayNeedPing = client == nullptr || timeoutMs >= StoreDoors::kPingAfterMs;
+  if (client == nullptr) {
+    client = co_await withTimeout(env_, timeoutMs, calls_.doors().storage(node, bulk));
+  }
+  auto request = KJ_ASSERT_NONNULL(client).readRequest();
   calls_.fillContext(request.initAt(), epoch);
   request.setBlock(what.block.value);
   request.setOffset(what.offset);
@@ -63,10 +67,11 @@ Task<Outcome<kj::Array<kj::byte>>> StoreReader::readFrom(NodeId node, Reading wh
   request.setMap(what.map);
   request.setValidEnd(what.validEnd);
   kj::Promise<capnp::Response<schema::StorageDaemon::ReadResults>> sent = request.send();
-  auto silence =
-      calls_.failOnSilence<capnp::Response<schema::StorageDaemon::ReadResults>>(node, bulk);
-  auto answered = sent.exclusiveJoin(kj::mv(silence));
-  auto answer = co_await withTimeout(env_, timeoutMs, kj::mv(answered));
+  if (mayNeedPing) {
+    sent = sent.exclusiveJoin(
+        calls_.failOnSilence<capnp::Response<schema::StorageDaemon::ReadResults>>(node, bulk));
+  }
+  auto answer = co_await withTimeout(env_, timeoutMs, kj::mv(sent));
   auto err = answer.getErr();
   if (err != Errno::OK) co_return err;
   if (what.lost) co_return kj::heapArray<kj::byte>(answer.getLost());
@@ -80,7 +85,7 @@ Task<Outcome<kj::Array<kj::byte>>> StoreReader::readFrom(NodeId node, Reading wh
   if (data.size() > what.bytes) co_return Errno::CORRUPT;
   if (data.size() > 0 && !sumsMatch(what.offset, data, answer.getSums())) co_return Errno::CORRUPT;
   calls_.counts().bytesRead += data.size();
-  // Keeping the message delays its Finish, which costs a small read more than the copy.
+  // A small read is cheaper to copy than to keep its message and question for.
   if (data.size() <= kControlBytesMax) co_return kj::heapArray<kj::byte>(data);
   co_return kj::arrayPtr(const_cast<kj::byte*>(data.begin()), data.size()).attach(kj::mv(answer));
 }
