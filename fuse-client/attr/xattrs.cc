@@ -99,6 +99,15 @@ bool Xattrs::isWatched(InodeId ino) {
   return file != nullptr && file->held() && !file->lease().recalled() && session_.leaseValid();
 }
 
+bool Xattrs::isKnownToLackAcls(InodeId ino) {
+  KJ_IF_MAYBE(attr, cache_.attributes(ino)) {
+    if (attr->getXattrs() || !isWatched(ino)) return false;
+    kernel_.mayHaveAcl(ino, true);
+    return true;
+  }
+  return false;
+}
+
 Task<Outcome<kj::Array<kj::byte>>> Xattrs::getAclForKernel(InodeId ino, std::string name) {
   // The kernel keeps the answer until it is invalidated (V8), and the name server reports changes only of attributes that are cached.
   bool hasNone = false;

@@ -24,6 +24,7 @@ class Xattrs {
                          Vfs::Replace replace, Caller caller);
   kj::Promise<Errno> remove(InodeId ino, std::string name, Caller caller);
   kj::Promise<Outcome<kj::Array<kj::byte>>> get(InodeId ino, std::string name);
+  bool isKnownToLackAcls(InodeId ino);
   kj::Promise<Outcome<std::vector<std::string>>> list(InodeId ino, const Caller& caller);
 
   Task<Outcome<kj::Array<kj::byte>>> fetch(InodeId ino, std::string name);  // always an RPC

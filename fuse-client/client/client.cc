@@ -335,6 +335,10 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> Client::getxattr(InodeId ino, std::str
   return router_.getxattr(ino, kj::mv(name));
 }
 
+bool Client::isKnownToLackAcls(InodeId ino) {
+  return !isPast(ino) && !session_.lockout().isActive() && xattrs_.isKnownToLackAcls(ino);
+}
+
 kj::Promise<Outcome<std::vector<std::string>>> Client::listxattr(InodeId ino, Caller caller) {
   return router_.listxattr(ino, caller);
 }
@@ -358,6 +362,11 @@ kj::Promise<Errno> Client::removexattr(InodeId ino, std::string name, Caller cal
 }
 
 // --- open files ---
+
+bool Client::openNeedsRights(InodeId ino, int flags) {
+  // Otherwise the kernel's check is the only one.
+  return (flags & O_TRUNC) != 0 || isPast(ino) || session_.restrictions().any();
+}
 
 kj::Promise<Outcome<Vfs::Opened>> Client::open(InodeId ino, int flags, Caller caller) {
   bool writes = (flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY;

@@ -92,6 +92,8 @@ class Client final : public Vfs {
     return pastTree_.isGuarded(directory) || pastTree_.isPlaceholder(directory) ||
            snaps_.isStored(directory);
   }
+  bool openNeedsRights(InodeId ino, int flags) override;
+  bool isKnownToLackAcls(InodeId ino) override;
   bool isSnapName(const std::string& name) override { return snaps_.isName(name); }
   Quotas& quotas() override { return quotas_; }
   Snapshots& snapshots() override { return snapshots_; }
