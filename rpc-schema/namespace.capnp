@@ -94,9 +94,10 @@ interface Session {
   # another session holds exclusively is recalled first, so size and times are the last ones.
   # isBelow: one of its names lies in the tree of the directory `below`, if that is given.
   # takesReport: the holder may keep its lease and its unsynced data, if it reports what they change (G15).
-  readdir @4 (ino :UInt64, cookie :UInt64, entriesMax :UInt32, attrs :Bool, own :Bool, unconfirmed :Bool)
+  readdir @4 (ino :UInt64, cookie :UInt64, entriesMax :UInt32, attrs :Bool, own :Bool, unconfirmed :Bool, attrsOnlyAtEnd :Bool)
       -> (err :T.Errno, entries :List(DirEntry), atEnd :Bool, parent :UInt64, keep :Keep, view :UInt64);
   # Entries with keys above `cookie` (0: from the start). `.` and `..` are the client's work. own: as in lookup(), with `attrs`.
+  # attrsOnlyAtEnd: `attrs` counts only if the answer reaches the directory's end.
   struct DirEntry {
     name @0 :Data;
     ino @1 :UInt64;

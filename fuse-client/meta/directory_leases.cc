@@ -260,7 +260,8 @@ void DirectoryLeases::addClaims(Claims& claims) const {
 }
 
 Task<DirectoryLeases::Page> DirectoryLeases::readdir(InodeId directory, uint64_t from,
-                                                     uint32_t entriesMax, bool attrs) {
+                                                     uint32_t entriesMax, bool attrs,
+                                                     bool attrsOnlyAtEnd) {
   from = kj::max(from, MetadataCache::kFirstCookie);
   Question question(*this, directory);
   auto answer = co_await oplog_.askAfter<schema::Session::ReaddirResults>(
@@ -270,6 +271,7 @@ Task<DirectoryLeases::Page> DirectoryLeases::readdir(InodeId directory, uint64_t
         request.setCookie(from);
         request.setEntriesMax(entriesMax);
         request.setAttrs(attrs);
+        request.setAttrsOnlyAtEnd(attrsOnlyAtEnd);
         request.setOwn(question.wants());
         return request;
       });

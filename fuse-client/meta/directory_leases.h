@@ -88,7 +88,8 @@ class DirectoryLeases {
     uint64_t upTo;  // the cookie of the last entry; where it began if there is none
   };
   Task<Page> readdir(InodeId directory, uint64_t from,
-                     uint32_t entriesMax = kDirEntriesPerAnswerMax, bool attrs = true);
+                     uint32_t entriesMax = kDirEntriesPerAnswerMax, bool attrs = true,
+                     bool attrsOnlyAtEnd = false);
   // Fetches a part of a listing, caches it, and takes the leases that come with it.
 
  private:

@@ -82,6 +82,13 @@ kj::Maybe<std::vector<Listing>> Directories::cached(InodeId ino, uint64_t cookie
   return kj::mv(list);
 }
 
+bool Directories::isKnownToBeLarge(InodeId ino) {
+  KJ_IF_MAYBE(kept, cache_.listing(ino, kCookieDotDot, kDirEntriesPerAnswerMax)) {
+    return kept->entries.size() == kDirEntriesPerAnswerMax;
+  }
+  return false;
+}
+
 Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t cookie,
                                                           uint32_t entriesMax, bool attrs) {
   if (accesses_.pending(ino)) {
@@ -89,16 +96,21 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
     kernel_.directoryTimeouts().end(ino);
     co_await kernel_.directoryTimeouts().ended();
   }
+  // The kernel always asks for attributes with the first page, and with later ones only after a
+  // LOOKUP. Those of a large directory cost more than all its names, so they wait for that too.
+  bool isGuess = attrs && cookie == 0 && files_.hasKernel();
   auto known = cached(ino, cookie, entriesMax, attrs);
+  if (known == nullptr && isGuess && isKnownToBeLarge(ino))
+    known = cached(ino, cookie, entriesMax, false);
   KJ_IF_MAYBE(list, known) co_return kj::mv(*list);
   uint32_t dots = cookie == 0 ? 2 : cookie == kCookieDot ? 1 : 0;
   uint32_t wanted = entriesMax > dots ? entriesMax - dots : 1;
   auto from = kj::max(cookie, kCookieDotDot);
   // Names are cheap, and the cache keeps those that are not wanted yet.
-  if (!attrs && cache_.listingEndsAt(ino, from)) wanted = kDirEntriesPerAnswerMax;
+  if (isGuess || (!attrs && cache_.listingEndsAt(ino, from))) wanted = kDirEntriesPerAnswerMax;
   wanted = kj::min(wanted, kDirEntriesPerAnswerMax);
   auto asked = files_.ticket();
-  auto page = co_await directoryLeases_.readdir(ino, from, wanted, attrs);
+  auto page = co_await directoryLeases_.readdir(ino, from, wanted, attrs, isGuess);
   auto& answer = page.answer;
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
   std::vector<Listing> list;

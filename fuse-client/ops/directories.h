@@ -35,6 +35,7 @@ class Directories {
   using Which = PendingIo::Which;
 
   DirHandle add(DirHandle handle);
+  bool isKnownToBeLarge(InodeId ino);  // its names fill a whole reply
   kj::Maybe<std::vector<Listing>> cached(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                          bool attrs);
   Task<Outcome<std::vector<Listing>>> readPage(InodeId ino, uint64_t cookie, uint32_t entriesMax,

@@ -153,6 +153,7 @@ class RestrictedSession final : public schema::Session::Server {
     // An answer with nothing but a hidden name would give no cookie to go on from.
     request.setEntriesMax(params.getEntriesMax() == 1 ? 2 : params.getEntriesMax());
     request.setAttrs(params.getAttrs() && confinement_().tree().maySearch(ino));
+    request.setAttrsOnlyAtEnd(params.getAttrsOnlyAtEnd());
     bool hasAttrs = request.getAttrs();
     return query(
         context, kj::mv(request),

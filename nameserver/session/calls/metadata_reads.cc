@@ -122,6 +122,7 @@ Task<Errno> MetadataReads::readdir(CallOrigin caller, Rpc::ReaddirParams::Reader
   results.setView(queries_.viewVersion());
   caches_.allowNames(caller.session, ino, results.initKeep());
   bool offers = params.getOwn() && leases_.holder(ino) == caller.session;
+  bool attrs = params.getAttrs() && (results.getAtEnd() || !params.getAttrsOnlyAtEnd());
   auto list = results.initEntries(entries->size());
   for (unsigned i = 0; i < list.size(); ++i) {
     auto& entry = (*entries)[i];
@@ -129,7 +130,7 @@ Task<Errno> MetadataReads::readdir(CallOrigin caller, Rpc::ReaddirParams::Reader
     list[i].setIno(entry.ino.value);
     list[i].setKind(entry.kind);
     list[i].setCookie(entry.cookie);
-    if (!params.getAttrs() || leases_.heldByOther(entry.ino, caller.session)) continue;  // G10
+    if (!attrs || leases_.heldByOther(entry.ino, caller.session)) continue;  // G10
     auto attr = queries_.getattr(entry.ino);
     if (!attr.ok()) continue;
     grants_.describe(*attr, list[i].initAttr());
