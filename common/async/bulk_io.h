@@ -1,5 +1,5 @@
 #pragma once
-// What a stream offers in addition if it can move large transfers off the event loop. Simulated streams and Unix sockets do not, so
+// What a stream offers in addition if it can move large transfers off the event loop. Simulated streams and those of unix: addresses do not, so
 // their work runs inline.
 //
 // Thread: the loop's, except where stated. Owner: the stream, which must outlive the promises.
