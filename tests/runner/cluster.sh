@@ -24,6 +24,10 @@ cluster_job() { # SCRIPT PROFILE [ARGUMENT]: a line for side_by_side
 
 cluster_jobs() { # TIERS usual|every|PROFILE [PART-OF-NAME]
   local script pattern tier usual further profile rows
+  if [ "$2" = every ]; then # one profile after another: four runs of the heaviest script side by side would exceed its time limit
+    for profile in ${known_profiles//|/ }; do cluster_jobs "$1" "$profile" "${3:-}"; done
+    return
+  fi
   rows=$(table_rows)
   for script in $(cluster_scripts); do
     while read -r pattern tier usual further; do
@@ -33,7 +37,7 @@ cluster_jobs() { # TIERS usual|every|PROFILE [PART-OF-NAME]
     [[ ,$1, == *,$tier,* && tests/cluster/$script.sh == *"${3:-}"* ]] || continue
     [ "$2" != usual ] || further=
     for profile in ${usual//[,-]/ } ${further//[,-]/ }; do
-      case $2 in usual | every | "$profile") cluster_job "$script" "$profile" ;; esac
+      case $2 in usual | "$profile") cluster_job "$script" "$profile" ;; esac
     done
   done
 }
