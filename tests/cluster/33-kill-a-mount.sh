@@ -39,7 +39,7 @@ DFS_OPTION=${DFS_OPTION:+$DFS_OPTION,}mem=1G dev start mount1 # with less it wou
 say "what a dead client has written and never named takes no room"
 used() { du -sm "$ROOT"/c/store?/segments | awk '{ sum += $1 } END { print sum }'; }
 before=$(used)
-head -c 40000000 /dev/urandom > "$M1/lost"
+dd if=/dev/urandom of="$M1/lost" bs=4M count=10 status=none # few writes, so that the periodic commit does not come first
 dev kill mount1
 [ "$(used)" -gt $((before + 60)) ] || fail "it was not written"
 : > "$M2/lost" # the session has ended when this is done
