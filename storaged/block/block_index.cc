@@ -138,15 +138,19 @@ std::vector<BlockId> BlockIndex::list(BlockId above, uint32_t blocksMax) {
   return all;
 }
 
-Task<IndexedBlock> BlockIndex::fetch(BlockId block, UnitSet units) {
+Task<IndexedBlock> BlockIndex::fetch(BlockId block, UnitSet units, Sums source) {
   for (;;) {
     co_await prefetch(block);
     auto found = peek(block);
     if (found == nullptr) co_return IndexedBlock();
     auto& record = KJ_ASSERT_NONNULL(found);
     if (!record.sums) co_return IndexedBlock{found, groups_.load(block, record, units)};
-    auto sums = sumSlots_.inMemory(block, *record.sums);
-    if (!sums) sums = co_await sumSlots_.read(*record.sums);
+    auto sums = source == Sums::CACHED ? sumSlots_.cached(block, *record.sums, units)
+                                       : sumSlots_.inMemory(block, *record.sums);
+    if (!sums) {
+      sums = co_await sumSlots_.read(*record.sums);
+      if (sums && source == Sums::CACHED) sumSlots_.cache(*record.sums, *sums);
+    }
     if (!sums) sums = co_await restoreSums(block, record);
     if (sums) co_return IndexedBlock{kj::mv(found), kj::mv(*sums)};
   }

@@ -45,7 +45,10 @@ class BlockIndex {
   const SharedSlots& shared() const { return shared_; }
   const SumGroups& groups() const { return groups_; }
 
-  Task<IndexedBlock> fetch(BlockId block, UnitSet units);  // with the sums of at least these units
+  enum class Sums { STORED, CACHED };
+  Task<IndexedBlock> fetch(BlockId block, UnitSet units, Sums source = Sums::STORED);
+  // With the sums of at least these units. CACHED is for reads: it may not notice a damaged slot,
+  // and its result is no `before` for apply().
   Task<IndexedBlock> fetchForUpdate(BlockId block, UnitSet units);
   std::vector<uint64_t> takeAbandonedSlots() { return std::exchange(abandonedSlots_, {}); }
   // Of damaged sums that a fetch has restored. To be dropped right before the next commit.

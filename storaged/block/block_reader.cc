@@ -56,9 +56,10 @@ Task<Outcome<BlockPiece>> BlockReader::readStable(BlockId block, BlockSpan span,
                                                   From source) {
   // If an update and a whole checkpoint overtake a read, it may meet other bytes. Only what is wrong while nothing changes is corrupt.
   if (span.offset >= kBlockBytes) co_return Errno::INVAL;
+  auto sumsFrom = source == From::DISK ? BlockIndex::Sums::STORED : BlockIndex::Sums::CACHED;
   for (kj::Maybe<BlockRecord> tried;;) {
     if (parts_.health.failed()) co_return Errno::IO;
-    auto found = co_await parts_.index.fetch(block, unitsTouchedBy(span));
+    auto found = co_await parts_.index.fetch(block, unitsTouchedBy(span), sumsFrom);
     if (found.record == nullptr) co_return Errno::NO_BLOCK;
     auto& record = KJ_ASSERT_NONNULL(found.record);
     KJ_IF_MAYBE(before, tried) {

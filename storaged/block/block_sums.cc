@@ -12,6 +12,18 @@ BlockSums::BlockSums(const SumsEntry& entry, const std::vector<uint64_t>& ofData
   if (entry.lost.any()) fill(entry.lost, kLostSum);
 }
 
+BlockSums::BlockSums(const SumsEntry& entry, const std::vector<uint64_t>& ofData,
+                     const UnitSet& only) {
+  KJ_REQUIRE(ofData.size() == entry.data.count());
+  for (auto run : runsOf(entry.data & only)) {
+    auto before = (entry.data & unitRange(0, run.first)).count();
+    byUnit_.resize(run.end);
+    std::copy_n(ofData.data() + before, run.end - run.first, byUnit_.data() + run.first);
+  }
+  if (entry.zeros.any()) fill(entry.zeros & only, zeroUnitSum());
+  if (entry.lost.any()) fill(entry.lost & only, kLostSum);
+}
+
 std::vector<uint64_t> BlockSums::get(const UnitSet& units) const {
   std::vector<uint64_t> sums;
   sums.reserve(units.count());

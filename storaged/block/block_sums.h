@@ -18,6 +18,8 @@ class BlockSums {
  public:
   BlockSums() = default;
   BlockSums(const SumsEntry& entry, const std::vector<uint64_t>& ofData);
+  BlockSums(const SumsEntry& entry, const std::vector<uint64_t>& ofData, const UnitSet& only);
+  // The other units get 0.
 
   std::vector<uint64_t> get(const UnitSet& units) const;  // ascending
   UnitSet where(bool (*matches)(uint64_t sum)) const;     // which must not match 0

@@ -171,6 +171,45 @@ TEST(LargeStore, DamagedSumsAreRestoredFromTheData) {
   }
 }
 
+TEST(LargeStore, ReadsUseCachedSumsAndAScrubFindsTheirSlotDamaged) {
+  ManyBlocks w(0);
+  w.put(300);
+  w.restart();
+  EXPECT_EQ(*w.read(w.id(300), 0, 3), "xxx");
+  ASSERT_TRUE(w.machine().disk.damage("/store/sums/000000", 9, SimDisk::Damage::UNREADABLE));
+  EXPECT_EQ(*w.read(w.id(300), 70 * kUnitBytes - 1, 4), "x300");
+  EXPECT_EQ(w.store->condition().damages, 0U);
+  EXPECT_EQ(w.store->verify(w.id(300)).wait(w.sim.scope), Errno::OK);
+  EXPECT_EQ(w.store->condition().damages, 1U);
+  w.restart();
+  w.check();
+  EXPECT_EQ(w.store->condition().damages, 0U);
+}
+
+TEST(LargeStore, CachedSumsFollowOverwritesAndHoles) {
+  // The oracle is a string. Checkpoints move the sums to other slots, and free the old ones.
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    ManyBlocks w(0, Format::TREE, seed);
+    SimRandom random(seed);
+    w.put(300);
+    auto& text = w.texts[300];
+    for (int round = 0; round < 30; ++round) {
+      auto at = static_cast<uint32_t>(random.between(0, 200 * kUnitBytes));
+      std::string part(random.between(1, 3 * kUnitBytes), "\0abc"[random.between(0, 3)]);
+      ASSERT_EQ(w.apply(w.id(300), ++w.versions[300], at, part), Errno::OK);
+      w.store->commit(w.id(300), {1, w.versions[300]});
+      text.resize(std::max(text.size(), at + part.size()));
+      text.replace(at, part.size(), part);
+      if (random.chance(60)) w.sim.pass(31'000);  // a checkpoint
+      for (int i = 0; i < 10; ++i) {
+        auto from = static_cast<uint32_t>(i == 9 ? at : random.between(0, text.size() - 1));
+        auto got = w.read(w.id(300), from, 3 * kUnitBytes);
+        ASSERT_TRUE(got.ok() && *got == text.substr(from, 3 * kUnitBytes)) << seed << " " << round;
+      }
+    }
+  }
+}
+
 TEST(LargeStore, DamagedSumsOfDamagedDataCostOneBlockAndNeverReadAsZeros) {
   for (auto damage :
        {SimDisk::Damage::FLIPPED_BIT, SimDisk::Damage::ZEROED, SimDisk::Damage::UNREADABLE}) {

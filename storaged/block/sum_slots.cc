@@ -26,6 +26,22 @@ Task<std::optional<BlockSums>> SumSlots::read(SumsEntry entry) {
   co_return BlockSums(entry, decodeSums(bytes));
 }
 
+std::optional<BlockSums> SumSlots::cached(BlockId block, const SumsEntry& entry,
+                                          const UnitSet& units) {
+  if (entry.isInline()) return BlockSums(entry, entry.inlined);
+  if (entry.slot == 0) {
+    BlockSums sums;
+    sums.set(units, changed_.at(block).get(units));
+    return sums;
+  }
+  if (const auto* ofData = cache_.find(entry)) return BlockSums(entry, *ofData, units);
+  return inMemory(block, entry);
+}
+
+void SumSlots::cache(const SumsEntry& entry, const BlockSums& sums) {
+  cache_.insert(entry, sums.get(entry.data));
+}
+
 Task<std::optional<BlockSums>> SumSlots::recompute(SumsEntry entry, Layout layout) {
   BlockSums sums(entry, std::vector(entry.data.count(), kUnknownSum));
   layout = layout.only(entry.data);

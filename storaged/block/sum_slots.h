@@ -6,6 +6,7 @@
 
 #include "common/storage/ballast.h"
 #include "storaged/block/block_sums.h"
+#include "storaged/block/sums_cache.h"
 #include "storaged/block/write_back.h"
 
 namespace dfs::block {
@@ -19,6 +20,9 @@ class SumSlots {
   std::optional<BlockSums> inMemory(BlockId block, const SumsEntry& entry) const;
   Task<std::optional<BlockSums>> read(
       SumsEntry entry);  // null: damaged, or the slot has been used again
+  std::optional<BlockSums> cached(BlockId block, const SumsEntry& entry, const UnitSet& units);
+  // As inMemory(), or from the cache; those of other units may be missing.
+  void cache(const SumsEntry& entry, const BlockSums& sums);  // which read() has returned
   Task<std::optional<BlockSums>> recompute(SumsEntry entry, Layout layout);
   // From the block's data. Null unless they have the entry's checksum: the data is damaged too, or has changed.
 
@@ -38,6 +42,7 @@ class SumSlots {
   Ballast& ballast_;
   std::map<BlockId, BlockSums> changed_;
   std::map<uint64_t, std::string> placed_;  // by slot
+  SumsCache cache_;
 };
 
 }  // namespace dfs::block
