@@ -50,7 +50,7 @@ ReadAhead::Stream& ReadAhead::streamOf(const Request& request) {
   auto offset = request.offset;
   auto found = std::ranges::find(list, offset, &Stream::next);
   auto isInWindow = [offset](auto& one) { return one.next < offset && offset < one.fetchedTo(); };
-  if (found == list.end()) found = std::ranges::find_if(list, isInWindow);
+  if (found == list.end() && activeStreams_ > 0) found = std::ranges::find_if(list, isInWindow);
   if (found != list.end()) {
     // After a gap it may use what is fetched, but has to earn more.
     if (found->next != offset) *found = {offset, offset, 0, 0, kj::mv(found->pieces)};

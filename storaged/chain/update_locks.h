@@ -14,7 +14,7 @@
 
 #include <kj/async.h>
 
-#include <deque>
+#include <list>
 #include <map>
 
 namespace dfs {
@@ -39,6 +39,8 @@ class UpdateLocks {
 
   kj::Promise<kj::Own<Lock>> exclusive(BlockId block) { return enter(block, true); }
   kj::Promise<kj::Own<Lock>> shared(BlockId block) { return enter(block, false); }
+  kj::Promise<kj::Own<Lock>> forRead(BlockId block) { return queue(block, false); }
+  // Shared, but without the record in memory: BlockStore::read() fetches it anyway.
   kj::Promise<kj::Own<Lock>> forUpdate(BlockId block, BlockId base);
   // The exclusive lock of `block` together with a shared one of `base`, which is another block or zero.
   kj::Maybe<kj::Own<Lock>> tryExclusive(BlockId block);
@@ -57,7 +59,7 @@ class UpdateLocks {
   struct Queue {
     uint32_t readers = 0;
     bool writer = false;
-    std::deque<Waiter> waiters;
+    std::list<Waiter> waiters;  // an empty one allocates nothing
   };
 
   kj::Promise<kj::Own<Lock>> enter(BlockId block, bool exclusive);

@@ -206,8 +206,9 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
   if (refusal == Errno::OK) refusal = parts->keeper.admits(sender, block.chain());
   if (refusal != Errno::OK) co_return refuseRead(*parts, context, refusal);
   // Behind an update of this block, if there is one, until it is committed (C9).
-  auto lock = co_await parts->locks.shared(block);
+  auto lock = co_await parts->locks.forRead(block);
   bool foreign = false;
+  if (params.getMap() || parts->store.unsynced(block)) co_await parts->store.prefetch(block);
   if (parts->store.unsynced(block)) {
     KJ_IF_MAYBE(stored, parts->store.find(block)) {
       foreign = stored->request.client != sender.session.value;
@@ -247,7 +248,7 @@ Task<Outcome<BlockPiece>> readSmallOne(AccessParts* parts, RequestContext sender
   auto refusal = parts->keeper.admits(sender, block.chain());
   if (refusal != Errno::OK) co_return refusal;
   if (parts->locks.updated(block) || parts->store.unsynced(block)) co_return Errno::AGAIN;
-  auto lock = co_await parts->locks.shared(block);
+  auto lock = co_await parts->locks.forRead(block);
   auto piece = co_await parts->store.read(block, 0, wanted.getBytes());
   if (piece.err() == Errno::CORRUPT) foundCorrupt(*parts, block);
   refusal = parts->keeper.admits(sender, block.chain());
