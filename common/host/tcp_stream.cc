@@ -8,6 +8,8 @@
 #include <sys/socket.h>
 
 #include <array>
+#include <optional>
+#include <utility>
 
 namespace dfs {
 namespace {
@@ -69,6 +71,7 @@ class TcpStream final : public BulkStream, private BulkIo {
   }
 
   kj::Promise<void> whenReadable(size_t bytes) override {
+    moreInput_.reset();  // the observer serves one waiter
     // Without the mark, each packet would cost a trip to a thread.
     setLowWater(static_cast<int>(std::min(bytes, kLowWaterBytesMax)));
     if (isReady(POLLIN)) return kj::READY_NOW;
@@ -103,10 +106,16 @@ class TcpStream final : public BulkStream, private BulkIo {
     setLowWater(1);
     size_t done = 0;
     while (done < minBytes) {
+      if (moreInput_) {
+        auto readable = *std::exchange(moreInput_, std::nullopt);
+        co_await kj::mv(readable);
+      }
       auto size = receive(into.slice(done, into.size()));
       if (size == 0) break;
       if (size > 0) done += size;
-      if (size < 0) co_await observer_.whenBecomesReadable();
+      // A short read has emptied the socket, but an end that was reported is not reported again.
+      bool isEmpty = size < 0 || (done < into.size() && !observer_.atEndHint().orDefault(true));
+      if (isEmpty) moreInput_ = observer_.whenBecomesReadable();
     }
     co_return done;
   }
@@ -119,6 +128,8 @@ class TcpStream final : public BulkStream, private BulkIo {
   WorkerPool& pool_;
   const kj::AutoCloseFd fd_;
   Observer observer_;
+  std::optional<kj::Promise<void>> moreInput_;
+  // Requested in the turn that found the socket empty: the observer drops events without a waiter.
   int lowWater_ = 1;
 };
 

@@ -177,6 +177,24 @@ TEST_P(BulkTransfers, AFrameMayTrickleInButNotBeDamaged) {
   EXPECT_THROW(ends.near->readMessage().wait(scope), kj::Exception);
 }
 
+using PlainTransfers = BulkTransfers;
+
+TEST_F(PlainTransfers, BytesAndTheEndThatArriveBetweenTwoReadsAreNotMissed) {
+  // Each read is short, and the loop polls while nobody reads.
+  LoopbackSockets sockets;
+  auto stream = wrap(kj::mv(sockets.near));
+  std::array<char, 16> buffer{};
+  for (int i = 0; i < 4; ++i) {
+    KJ_SYSCALL(write(sockets.far, "abc", 3));
+    if (i == 3) {
+      KJ_SYSCALL(shutdown(sockets.far, SHUT_WR));
+    }
+    io.provider->getTimer().afterDelay(kj::MILLISECONDS).wait(scope);
+    EXPECT_EQ(stream->tryRead(buffer.data(), 1, buffer.size()).wait(scope), 3U);
+  }
+  EXPECT_EQ(stream->tryRead(buffer.data(), 1, buffer.size()).wait(scope), 0U);
+}
+
 class NumberedStore final : public schema::StorageDaemon::Server {
   kj::Promise<void> write(WriteContext context) override {
     auto update = context.getParams().getUpdate();
