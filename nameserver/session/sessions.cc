@@ -270,6 +270,7 @@ class Sessions::SessionRouter final : public schema::Session::Server {
     auto& inFlight = isLock ? session.lockCalls : session.calls;
     if (inFlight >= (isLock ? kLockCallsPerSessionMax : kCallsPerSessionMax))
       return Errno::OVERLOADED;
+    if (kind == CallKind::RENEWAL) owner.table_.extendCacheRight(session.id, kMemoryPeriodMs);
     auto handled = handle();
     if (kind != CallKind::RENEWAL)
       handled = afterHoldersCommitted(kj::mv(handled), owner.holders_, session.id);
@@ -306,7 +307,9 @@ class Sessions::NameServerRouter final : public schema::NameServer::Server {
     return owner.calls_.wrap(
         attaching.then([&owner, results](Outcome<Attached>&& attached) mutable {
           results.setErr(attached.err());
-          if (attached.ok()) results.setSession(capabilityFor(*owner.self_, *attached));
+          if (!attached.ok()) return;
+          owner.table_.extendCacheRight(attached->origin.session, kMemoryPeriodMs);
+          results.setSession(capabilityFor(*owner.self_, *attached));
         }));
   }
 

@@ -32,6 +32,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   // For one connection. Numbers are the caller's, never used twice.
   void connectionGone(uint64_t connection) { table_.connectionGone(connection); }
   void evictRevoked() { table_.evictRevoked(); }
+  kj::Promise<void> revokedEnded() { return table_.revokedEnded(); }
   using BlockRightsContext =
       capnp::CallContext<schema::Registry::BlockRightsParams, schema::Registry::BlockRightsResults>;
   kj::Promise<void> blockRights(BlockRightsContext context);

@@ -173,6 +173,29 @@ TEST(QueryHistories, S11RevokingAMachineDoesNotShortenTheWaitForItsRight) {
   EXPECT_EQ(c.get(kj::mv(found)).err(), Errno::ACCESS);
 }
 
+TEST(QueryHistories, S1TheNextLeaderWaitsForTheCacheOfAnEvictedMount) {
+  SecureHistory c(3);
+  c.restartClientAs(1, Role::CLIENT);
+  c.pass(1500);
+  ASSERT_EQ(c.get(c.vfs(1).lookup(kRootInode, "new")).err(), Errno::NO_ENT);
+  auto admin = c.connect("admin", c.leaderAddress());
+  c.isolate(c.clientName(1));
+  auto request = admin.security().revokeRequest();
+  request.setMachine(shortId(c.machineOf(c.clientName(1)).keys.value().id()));
+  auto revoked = request.send();  // its reply may be lost in the handover
+  c.pass(100);
+  auto old = c.leader().value();
+  auto successor = c.member((old + 1) % 3)->replicator().self();
+  ASSERT_EQ(c.get<GroupAnswer>(c.member(old)->manager().lead(successor)).err, Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(1).lookup(kRootInode, "new"), 10).err(), Errno::NO_ENT) << "from its cache";
+
+  ASSERT_TRUE(c.get(c.vfs(0).symlink(kRootInode, "new", "t", {})).ok());
+  auto found = c.client(1).call(c.vfs(1).lookup(kRootInode, "new")).eagerlyEvaluate(nullptr);
+  c.pass(200);
+  c.unisolate(c.clientName(1));
+  EXPECT_EQ(c.get(kj::mv(found)).err(), Errno::ACCESS);
+}
+
 Task<uint32_t> askForAbsentXattrs(Vfs& vfs, InodeId ino, uint32_t count) {
   uint32_t absent = 0;
   for (uint32_t i = 0; i < count; ++i) {

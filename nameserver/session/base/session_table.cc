@@ -5,6 +5,8 @@
 #include "nameserver/cluster/standstill.h"
 #include "nameserver/meta/access.h"
 
+#include <kj/vector.h>
+
 namespace dfs {
 namespace {
 
@@ -157,8 +159,20 @@ bool SessionTable::isUnresponsive(const LiveSession& session) const {
   return timedOut(session.heardMs + (searchesLeader ? kSessionPeriodMs : 0));
 }
 
+// --- a client's right to its cache ---
+
 void SessionTable::inheritRights(uint64_t untilMs) {
   for (auto& [id, session] : sessions_) session.inheritedRightMs = untilMs;
+}
+
+void SessionTable::extendCacheRight(SessionId id, uint64_t forMs) {
+  auto session = find(id);
+  if (session != nullptr && !session->ending) session->inheritedRightMs = now() + forMs;
+}
+
+void SessionTable::endCacheRight(LiveSession& session) {
+  session.inheritedRightMs = 0;
+  session.cacheRightGivenUp.wake();
 }
 
 // --- ends ---
@@ -182,11 +196,23 @@ void SessionTable::evictAbandoned() {
   }
 }
 
+bool SessionTable::isRevoked(const LiveSession& session) {
+  auto machine = queries_.access().machine(session.machine);
+  return machine && machine->revoked;
+}
+
 void SessionTable::evictRevoked() {
   for (auto& [id, session] : sessions_) {
-    auto machine = queries_.access().machine(session.machine);
-    if (machine && machine->revoked) evict(id, "its machine is revoked");
+    if (isRevoked(session)) evict(id, "its machine is revoked");
   }
+}
+
+kj::Promise<void> SessionTable::revokedEnded() {
+  kj::Vector<kj::Promise<void>> ends;
+  for (auto& [id, session] : sessions_) {
+    if (session.ending && isRevoked(session)) ends.add(session.ended.wait());
+  }
+  return kj::joinPromises(ends.releaseAsArray());
 }
 
 bool SessionTable::beginEnd(SessionId id, bool clean) {
@@ -203,9 +229,11 @@ Task<void> SessionTable::finishEnd(LiveSession& session, bool clean) {
   co_await kj::evalLater([]() {});
   auto id = session.id;
   detach(session, "the session is being ended");
-  // Once the end is logged, neither this leader nor a later one waits for the session (S5).
-  if (auto nowMs = now(); nowMs < session.inheritedRightMs)
-    co_await env_.clock.timer().afterDelay((session.inheritedRightMs - nowMs) * kj::MILLISECONDS);
+  // Once the end is logged, no later leader waits for the session (S5).
+  if (auto nowMs = now(); !clean && nowMs < session.inheritedRightMs) {
+    auto left = (session.inheritedRightMs - nowMs) * kj::MILLISECONDS;
+    co_await env_.clock.timer().afterDelay(left).exclusiveJoin(session.cacheRightGivenUp.next());
+  }
   co_await commitEnd(id, clean);
   cluster_.viewMayHaveChanged();
   session.endedVersion = queries_.viewVersion();

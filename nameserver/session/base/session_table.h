@@ -5,9 +5,10 @@
 // Invariants:
 //   1. A session leaves the table only after its end is committed and every store has fenced it (C3).
 //   2. Calls of an older attach, or of a session that is ending, fail with DISCONNECTED (G1, S1).
-//   3. A session's end is not logged while its client may use a right that an earlier leader gave it (S11).
+//   3. An eviction is not logged while the client may still answer from its cache, whichever leader allowed that (S1).
 
 #include "common/async/task.h"
+#include "common/async/waiting.h"
 #include "common/base/limits.h"
 #include "common/net/access.h"
 #include "nameserver/cluster/cluster.h"
@@ -57,7 +58,8 @@ struct LiveSession {
   uint32_t calls = 0, lockCalls = 0;  // in flight; lock() has its own limit because it may block
 
   uint64_t heardMs = 0;
-  uint64_t inheritedRightMs = 0;  // until then it may rely on an earlier leader (M2)
+  uint64_t inheritedRightMs = 0;  // until then it may answer from its cache (M2)
+  Signal cacheRightGivenUp;
   uint64_t recoveringMs = 0;  // when it last showed that it repeats evicted work (S8)
   ChainId stalledChain;       // as in Session.renew
 
@@ -110,7 +112,10 @@ class SessionTable {
   bool timedOut(uint64_t sinceMs) const;  // kSessionPeriodMs has passed; never just after a stall
   bool isUnresponsive(const LiveSession& session) const;
 
+  // --- a client's right to its cache (M2)
   void inheritRights(uint64_t untilMs);  // of all sessions; before the first attach
+  void extendCacheRight(SessionId id, uint64_t forMs);  // before the reply that does so
+  void endCacheRight(LiveSession& session);             // the client is known not to use it
 
   // --- ends; these return at once, and ignore a session that is ending or gone
   void end(SessionId id) { beginEnd(id, true); }
@@ -118,10 +123,12 @@ class SessionTable {
   void evictIfUnresponsive(SessionId id, kj::StringPtr why);
   void evictAbandoned();  // even if nobody needs what they hold (S2)
   void evictRevoked();    // A11
+  kj::Promise<void> revokedEnded();  // the ends that evictRevoked() has begun are committed
 
  private:
   LiveSession& add(SessionId id, std::string host, std::string what);
   void bind(LiveSession& session, MachineId machine);
+  bool isRevoked(const LiveSession& session);
   void detach(LiveSession& session, kj::StringPtr why);
   bool beginEnd(SessionId id, bool clean);
   Task<void> finishEnd(LiveSession& session, bool clean);

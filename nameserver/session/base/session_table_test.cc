@@ -47,6 +47,32 @@ TEST(SessionTable, LogsNoEndWhileAClientMayRelyOnAnEarlierLeader) {
   EXPECT_TRUE(r.table.find(kSessionA)->ended.isOpen());
 }
 
+TEST(SessionTable, LogsNoEvictionUntilTheCacheRightHasExpiredOrIsGivenUp) {
+  Rig<TableLayer> r;
+  for (auto* client : {&r.a, &r.b}) {
+    auto id = r.connect(*client).session;
+    r.table.extendCacheRight(id, 3'000);
+    r.table.evict(id, "test");
+  }
+  r.world.pass(1'000);
+  EXPECT_FALSE(r.table.find(kSessionB)->ended.isOpen());
+  r.table.endCacheRight(*r.table.find(kSessionB));
+  r.world.pass(1);
+  EXPECT_TRUE(r.table.find(kSessionB)->ended.isOpen());
+  r.world.pass(1'900);
+  EXPECT_FALSE(r.table.find(kSessionA)->ended.isOpen());
+  r.world.pass(200);
+  EXPECT_TRUE(r.table.find(kSessionA)->ended.isOpen());
+}
+
+TEST(SessionTable, LogsACleanEndAtOnce) {
+  Rig<TableLayer> r;
+  r.table.extendCacheRight(r.connect(r.a).session, 3'000);
+  r.table.end(kSessionA);
+  r.world.pass(1);
+  EXPECT_TRUE(r.table.find(kSessionA)->ended.isOpen());
+}
+
 TEST(SessionTable, ANewAttachCancelsTheCallsOfTheOldOne) {
   Rig<TableLayer> r;
   auto old = r.connect(r.a);
