@@ -57,6 +57,8 @@ void DirectoryLeases::Question::take(schema::Attr::Reader attr, uint64_t sequenc
   auto refused = leases_.refused_.find(ino);
   bool overtaken = refused != leases_.refused_.end() && refused->second >= sequence;
   if (sequence == 0 || overtaken || era_ != leases_.session_.era()) return;
+  // An acquire gets the same grant. Returned from here, it would go without the file's writes.
+  if (leases_.fileLeases_.isInUse(ino)) return;
   leases_.noteGrant(attr);
   if (attr.getKind() == schema::Kind::FILE) return leases_.put(ino, sequence, directory_);
   leases_.adopt(ino, sequence, InodeId(attr.getQuota()));
@@ -252,7 +254,12 @@ kj::Maybe<kj::Promise<void>> DirectoryLeases::accessesSent(schema::Command::Read
 }
 
 void DirectoryLeases::noteGrant(schema::Attr::Reader attr) {
-  accesses_.leaseGranted(InodeId(attr.getIno()), fromWire(attr.getCtime()));
+  InodeId ino(attr.getIno());
+  accesses_.leaseGranted(ino, fromWire(attr.getCtime()));
+  // A listing may have brought a new file's lease before the reply to its create did.
+  auto* offered = find(ino);
+  if (offered != nullptr && !offered->leaving && attr.getKind() == schema::Kind::FILE)
+    all_.erase(ino);
 }
 
 void DirectoryLeases::addClaims(Claims& claims) const {

@@ -17,6 +17,11 @@ bool LeaseRegistry::isExclusive(InodeId ino) const {
   return found != leases_.end() && found->second->held() && !found->second->recalled();
 }
 
+bool LeaseRegistry::isInUse(InodeId ino) const {
+  auto found = leases_.find(ino.value);
+  return found != leases_.end() && (found->second->held() || found->second->busy());
+}
+
 void LeaseRegistry::invalidateAttributes(InodeId ino) {
   auto found = leases_.find(ino.value);
   if (found != leases_.end()) found->second->invalidateAttributes();

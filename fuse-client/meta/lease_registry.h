@@ -19,6 +19,7 @@ class LeaseRegistry {
 
   bool isHeld(InodeId ino) const;
   bool isExclusive(InodeId ino) const;     // held, and not recalled
+  bool isInUse(InodeId ino) const;         // held, being asked for, or being given back
   void invalidateAttributes(InodeId ino);  // those cached under its lease, if any
 
  private:
