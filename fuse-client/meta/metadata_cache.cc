@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kInodesPerRowGroup = 5;  // that take as much memory
 constexpr size_t kXattrBytesPerInode = 512;  // likewise
 constexpr size_t kEvictedShare = 8;
-constexpr size_t kListedMax = 20'000;  // of one directory; a longer one is asked for each time
+constexpr size_t kListedMax = 20'000;  // of one directory; then the next page replaces them
 
 MetadataCache::Change::Keeps keptBy(schema::Command::Do::Reader what) {
   using Keeps = MetadataCache::Change::Keeps;
@@ -125,20 +125,31 @@ bool MetadataCache::isEmpty(InodeId directory) {
 }
 
 kj::Maybe<MetadataCache::Listing> MetadataCache::listing(InodeId ino, uint64_t from, size_t most) {
-  auto* directory = useDirectory(ino);
-  if (directory == nullptr) return nullptr;
-  auto& all = directory->listed;
-  auto next = std::upper_bound(all.begin(), all.end(), from, [](uint64_t cookie, auto& one) { return cookie < one.cookie; });
-  if (next == all.end() && !directory->listedAll) return nullptr;
-  ++answers_;
-  auto count = kj::min(most, static_cast<size_t>(all.end() - next));
-  return Listing{directory->parent, kj::arrayPtr(all.data() + (next - all.begin()), count)};
+  if (useDirectory(ino) == nullptr) return nullptr;
+  KJ_IF_MAYBE(kept, peekListing(ino, from)) {
+    ++answers_;
+    return Listing{kept->parent, kept->entries.slice(0, kj::min(most, kept->entries.size()))};
+  }
+  return nullptr;
 }
 
-bool MetadataCache::listingEndsAt(InodeId ino, uint64_t cookie) {
-  auto* directory = useDirectory(ino);
-  return directory != nullptr && !directory->listed.empty() &&
-         directory->listed.back().cookie == cookie;
+kj::Maybe<MetadataCache::Listing> MetadataCache::peekListing(InodeId ino, uint64_t from) const {
+  auto found = directories_.find(ino.value);
+  if (found == directories_.end() || from < found->second.listedFrom) return nullptr;
+  auto& directory = found->second;
+  auto& all = directory.listed;
+  auto next = std::upper_bound(all.begin(), all.end(), from, [](uint64_t cookie, auto& one) { return cookie < one.cookie; });
+  if (next == all.end() && !directory.listedAll) return nullptr;
+  return Listing{directory.parent,
+                 kj::arrayPtr(all.data() + (next - all.begin()), all.data() + all.size())};
+}
+
+size_t MetadataCache::listedAround(InodeId ino, uint64_t cookie) const {
+  auto found = directories_.find(ino.value);
+  if (found == directories_.end()) return 0;
+  auto& directory = found->second;
+  return cookie >= directory.listedFrom && cookie <= directory.listedEnd() ? directory.listed.size()
+                                                                           : 0;
 }
 
 kj::Maybe<schema::Attr::Reader> MetadataCache::attributes(InodeId ino) {
@@ -356,20 +367,24 @@ bool MetadataCache::insert(InodeId ino, uint64_t from, schema::Session::ReaddirR
   return true;
 }
 
-void MetadataCache::keepListing(Directory& directory, uint64_t from, schema::Session::ReaddirResults::Reader answer) {
-  if (from == kFirstCookie) forgetListing(directory);
+void MetadataCache::keepListing(Directory& directory, uint64_t from,
+                                schema::Session::ReaddirResults::Reader answer) {
   auto& all = directory.listed;
   auto entries = answer.getEntries();
+  bool isInside = from != kFirstCookie && from >= directory.listedFrom;
+  if (isInside && directory.listedAll) return;
+  if (!isInside || from > directory.listedEnd() || all.size() + entries.size() > kListedMax) {
+    forgetListing(directory);
+    directory.listedFrom = from;
+  }
   // The kernel continues after the last entry that fitted its buffer, so pages may overlap.
-  auto end = all.empty() ? kFirstCookie : all.back().cookie;
-  if (from > end || directory.listedAll) return;
+  auto end = directory.listedEnd();
   names_ -= all.size();
   for (auto entry : entries) {
     if (entry.getCookie() <= end) continue;
     all.push_back({textOf(entry.getName()), InodeId(entry.getIno()), entry.getKind(), entry.getCookie()});
   }
   names_ += all.size();
-  if (all.size() > kListedMax) return forgetListing(directory);
   directory.parent = InodeId(answer.getParent());
   directory.listedAll = answer.getAtEnd();
 }
@@ -377,6 +392,7 @@ void MetadataCache::keepListing(Directory& directory, uint64_t from, schema::Ses
 void MetadataCache::forgetListing(Directory& directory) {
   names_ -= directory.listed.size();
   directory.listed = {};
+  directory.listedFrom = kFirstCookie;
   directory.listedAll = false;
 }
 

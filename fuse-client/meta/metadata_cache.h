@@ -87,7 +87,10 @@ class MetadataCache {
   };
   kj::Maybe<Listing> listing(InodeId directory, uint64_t from, size_t most);
   // What follows that cookie, as far as it is cached; empty: nothing follows.
-  bool listingEndsAt(InodeId directory, uint64_t cookie);  // its cached part
+  kj::Maybe<Listing> peekListing(InodeId directory, uint64_t from) const;
+  // Likewise all of it, but valid or not. Counts no use.
+  size_t listedAround(InodeId directory, uint64_t cookie) const;
+  // The entries in the cached part of its listing, if that includes the cookie or ends at it; else 0.
   kj::Maybe<const std::string&> target(InodeId link);
   // For ever: it never changes.
 
@@ -150,8 +153,11 @@ class MetadataCache {
     std::unordered_map<std::string, kj::Maybe<InodeId>> names;  // 0: absent; null: not known, though the others are
     bool whole = false;     // what is not among them is absent
     uint64_t listedTo = 0;  // all up to that cookie are among them; 0: no listing is under way
-    std::vector<Listed> listed;  // from the first on, as they were told; nothing has changed there since
-    bool listedAll = false;
+    uint64_t listedFrom = kFirstCookie;
+    std::vector<Listed>
+        listed;  // after that cookie, as they were told; nothing has changed there since
+    bool listedAll = false;  // up to the end
+    uint64_t listedEnd() const { return listed.empty() ? listedFrom : listed.back().cookie; }
     InodeId parent;
     uint64_t lastUse = 0;
   };

@@ -218,7 +218,14 @@ TEST(MetadataCache, KnowsWhatIsNotInADirectoryThatWasListedWhole) {
   change = nullptr;
   list(10, {{"c", 30}}, true);
   EXPECT_FALSE(r.knows("none"));
+  EXPECT_TRUE(r.cache.listing(kDirectory, MetadataCache::kFirstCookie, 100) == nullptr);
+  EXPECT_TRUE(r.cache.listing(kDirectory, 9, 100) == nullptr);
+  EXPECT_EQ(KJ_ASSERT_NONNULL(r.cache.listing(kDirectory, 10, 100)).entries.size(), 1u);
+  list(5, {{"a", 10}}, false);  // before the cached part
+  EXPECT_EQ(r.cache.listedAround(kDirectory, 10), 1u);
+  list(20, {{"c", 30}}, false);  // after a gap
   EXPECT_TRUE(r.cache.listing(kDirectory, 10, 100) == nullptr);
+  EXPECT_EQ(r.cache.listedAround(kDirectory, 10), 0u);
 }
 
 TEST(MetadataCache, AnswersOnlyForSoLongAfterARenewalThatFoundAllDropsHandled) {

@@ -1,10 +1,14 @@
 #include "fuse-client/ops/directories.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
 constexpr uint64_t kCookieDot = 1;
 constexpr uint64_t kCookieDotDot = MetadataCache::kFirstCookie;
+constexpr size_t kPageGrowth = 4;
+constexpr size_t kListingsTrackedMax = 256;
 
 }  // namespace
 
@@ -40,7 +44,10 @@ kj::Promise<Outcome<std::vector<Listing>>> Directories::read(InodeId ino, uint64
                                                              uint32_t entriesMax, bool attrs) {
   using Result = Outcome<std::vector<Listing>>;
   if (entriesMax == 0) return Result(Errno::INVAL);
-  if (cookie == 0) accesses_.accessed(ino);
+  if (cookie == 0) {
+    accesses_.accessed(ino);
+    attributesAskedTo_.erase(ino);
+  }
   kj::Promise<Result> work = readPage(ino, cookie, entriesMax, attrs);
   return work.then([this](Result&& list) {
     if (!list.ok()) return kj::mv(list);
@@ -89,6 +96,16 @@ bool Directories::isKnownToBeLarge(InodeId ino) {
   return false;
 }
 
+uint32_t Directories::entriesToFetch(InodeId ino, uint64_t from, uint32_t wanted, bool attrs) {
+  if (from == kCookieDotDot) return kDirEntriesPerAnswerMax;
+  // More than is wanted pays only while the cache keeps it: not where names change all the time,
+  // or where attributes were asked for and are missing again.
+  auto kept = cache_.listedAround(ino, from);
+  auto asked = attributesAskedTo_.find(ino);
+  if (attrs && asked != attributesAskedTo_.end() && from < asked->second) kept = 0;
+  return std::min<size_t>(std::max<size_t>(wanted, kept * kPageGrowth), kDirEntriesPerAnswerMax);
+}
+
 Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t cookie,
                                                           uint32_t entriesMax, bool attrs) {
   if (accesses_.pending(ino)) {
@@ -106,13 +123,25 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
   uint32_t dots = cookie == 0 ? 2 : cookie == kCookieDot ? 1 : 0;
   uint32_t wanted = entriesMax > dots ? entriesMax - dots : 1;
   auto from = kj::max(cookie, kCookieDotDot);
-  // Names are cheap, and the cache keeps those that are not wanted yet.
-  if (isGuess || (!attrs && cache_.listingEndsAt(ino, from))) wanted = kDirEntriesPerAnswerMax;
-  wanted = kj::min(wanted, kDirEntriesPerAnswerMax);
+  auto count = entriesToFetch(ino, from, wanted, attrs);
   auto asked = files_.ticket();
-  auto page = co_await directoryLeases_.readdir(ino, from, wanted, attrs, isGuess);
+  auto page = co_await directoryLeases_.readdir(ino, from, count, attrs, isGuess);
   auto& answer = page.answer;
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  if (attrs && (!isGuess || answer.getAtEnd())) noteAttributesAsked(ino, page.upTo);
+  co_return co_await deliver(ino, kj::mv(page), dots, entriesMax, asked);
+}
+
+void Directories::noteAttributesAsked(InodeId ino, uint64_t upTo) {
+  if (attributesAskedTo_.size() >= kListingsTrackedMax) attributesAskedTo_.clear();
+  auto& askedTo = attributesAskedTo_[ino];
+  askedTo = kj::max(askedTo, upTo);
+}
+
+Task<std::vector<Listing>> Directories::deliver(InodeId ino, DirectoryLeases::Page page,
+                                                uint32_t dots, uint32_t entriesMax,
+                                                uint64_t asked) {
+  auto& answer = page.answer;
   std::vector<Listing> list;
   if (dots >= 2) list.push_back({".", ino, schema::Kind::DIRECTORY, kCookieDot, nullptr});
   if (dots >= 1 && list.size() < entriesMax) {
@@ -122,7 +151,8 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
   auto entries = answer.getEntries();
   // Counted before anything waits: they are about to be answered (G4).
   std::vector<kj::Own<InodeRefs::Counted>> counts;
-  for (auto entry : entries) {
+  for (uint32_t i = 0; i < entries.size() && list.size() + i < entriesMax; ++i) {
+    auto entry = entries[i];
     if (entry.hasAttr())
       counts.push_back(kj::heap<InodeRefs::Counted>(refs_, metadata_.attrOf(entry.getAttr())));
   }

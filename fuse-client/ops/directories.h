@@ -12,6 +12,8 @@
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/ops/inode_refs.h"
 
+#include <map>
+
 namespace dfs {
 
 class Directories {
@@ -40,6 +42,11 @@ class Directories {
                                          bool attrs);
   Task<Outcome<std::vector<Listing>>> readPage(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                                bool attrs);
+  uint32_t entriesToFetch(InodeId ino, uint64_t from, uint32_t wanted, bool attrs);
+  void noteAttributesAsked(InodeId ino, uint64_t upTo);
+  Task<std::vector<Listing>> deliver(InodeId ino, DirectoryLeases::Page page, uint32_t dots,
+                                     uint32_t entriesMax, uint64_t asked);
+  // The first entries of a reply. asked: FileTable::ticket() before the request.
 
   KernelCache& kernel_;
   MetadataCache& cache_;
@@ -51,6 +58,7 @@ class Directories {
   InodeRefs& refs_;
 
   std::set<DirHandle> handles_;
+  std::map<InodeId, uint64_t> attributesAskedTo_;  // the cookie, in a directory's latest listing
   Recorder recorder_;
 };
 

@@ -97,5 +97,31 @@ TEST(ListingHistories, D6ALeaseThatComesWithAListingAndForAWriteIsReturnedWithTh
   EXPECT_EQ(c.get(c.vfs(0).getattr(file))->size, 4U);
 }
 
+TEST(ListingHistories, M6PagesDoNotFollowTheKernelsBuffer) {
+  TreeWalks c;
+  c.makeTree(0, 0, 2'500);
+  std::vector<Listing> entries;
+  // The first page comes twice: for its names, and for its attributes.
+  EXPECT_LE(c.callsFor(1, [&]() { entries = c.listed(1, c.home); }), 4U);
+  ASSERT_EQ(entries.size(), 2'500U);
+  for (size_t n = 26; n < entries.size(); ++n) EXPECT_TRUE(entries[n].attr != nullptr) << n;
+}
+
+TEST(ListingHistories, M6PagesGrowAgainAfterAChangeAmidTheListing) {
+  TreeWalks c;
+  c.makeTree(0, 0, 1'500);
+  auto handle = *c.get(c.vfs(1).opendir(c.home));
+  auto page = *c.get(c.vfs(1).readdir(c.home, handle, 0, 26, false));
+  ASSERT_EQ(c.get(c.vfs(0).unlink(c.home, page.back().name, {})), Errno::OK);
+  size_t seen = 0;
+  auto before = c.nameCalls(1);
+  while (!page.empty()) {
+    seen += page.size();
+    page = *c.get(c.vfs(1).readdir(c.home, handle, page.back().cookie, 26, false));
+  }
+  EXPECT_EQ(seen, 1'502U);
+  EXPECT_LE(c.nameCalls(1) - before, 5U);
+}
+
 }  // namespace
 }  // namespace dfs
