@@ -83,11 +83,12 @@ interface Session {
   # room: new names find some, also such as come later by applyInOrder().
 
   lookup @2 (parent :UInt64, name :Data, saved :Bool, own :Bool, unconfirmed :Bool)
-      -> (err :T.Errno, attr :T.Attr, isHeld :Bool, keep :Keep, grant :UInt64, rows :List(T.Row), view :UInt64);
+      -> (err :T.Errno, attr :T.Attr, isHeld :Bool, keep :Keep, grant :UInt64, rows :List(T.Row), view :UInt64,
+          target :Data);
   # saved: nobody is recalled; isHeld: another session holds it, and attr is what that published last.
   # own: the sender holds the directory, and takes `exclusive` on what is in it where nobody else has to do with that. grant: the number
   # of one that came so; 0: none. A recall may come before this answer: it is answered by a release, and then the grant counts for nothing.
-  # rows, view: as of rows(), if they may be kept and the file has no more than one block.
+  # rows, view: as of rows(), if they may be kept and the file has no more than one block. target: of a symbolic link, if it is short.
   getattr @3 (ino :UInt64, below :UInt64, takesReport :Bool, unconfirmed :Bool)
       -> (err :T.Errno, attr :T.Attr, isBelow :Bool, keep :Keep);
   # STALE: freed, or this session said in `stillUsed` that it does not use it (G4). A file that
@@ -107,6 +108,7 @@ interface Session {
     keepAttr @5 :Bool;   # as in Keep, with the count of this answer
     grant @6 :UInt64;    # as of lookup()
     rows @7 :List(T.Row);  # likewise
+    target @8 :Data;       # likewise, with `attr`
   }
   readlink @5 (ino :UInt64, unconfirmed :Bool) -> (err :T.Errno, target :Data);
   rows @6 (ino :UInt64, first :UInt64, count :UInt32, unconfirmed :Bool)

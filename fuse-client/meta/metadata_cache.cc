@@ -311,6 +311,7 @@ void MetadataCache::insert(InodeId parent, const std::string& name,
   bool found = answer.getErr() == Errno::OK;
   InodeId ino(found ? answer.getAttr().getIno() : 0);
   makeRoom();
+  if (found && answer.hasTarget()) insert(ino, textOf(answer.getTarget()));
   if (keep.getName() && mayKeep(keep, parent)) keepName(parent, name, ino);
   if (!keep.getAttr() || !found || !mayKeep(keep, ino)) return;
   keepAttributes(answer.getAttr());
@@ -346,6 +347,9 @@ void MetadataCache::insert(InodeId link, std::string target) {
 }
 
 bool MetadataCache::insert(InodeId ino, uint64_t from, schema::Session::ReaddirResults::Reader answer) {
+  for (auto entry : answer.getEntries()) {
+    if (entry.hasTarget()) insert(InodeId(entry.getIno()), textOf(entry.getTarget()));
+  }
   auto keep = answer.getKeep();
   if (!keep.getName() || !mayKeep(keep, ino)) return false;
   makeRoom();

@@ -123,5 +123,21 @@ TEST(ListingHistories, M6PagesGrowAgainAfterAChangeAmidTheListing) {
   EXPECT_LE(c.nameCalls(1) - before, 5U);
 }
 
+TEST(ListingHistories, ShortLinkTargetsComeWithListingsAndLookups) {
+  TreeWalks c;
+  auto targetOf = [](const std::string& name) { return std::string(std::stoul(name), 'x'); };
+  for (const auto* name : {"1", "2", "256", "257", "4095"})
+    ASSERT_TRUE(c.get(c.vfs(0).symlink(c.home, name, targetOf(name), {})).ok());
+  c.forgetEverything();
+  auto callsToRead = [&](InodeId link, const std::string& name) {
+    return c.callsFor(1, [&]() { EXPECT_EQ(*c.get(c.vfs(1).readlink(link)), targetOf(name)); });
+  };
+  EXPECT_EQ(callsToRead(c.find(1, {"1"}), "1"), 0U);
+  auto entries = c.listed(1, c.home);
+  ASSERT_EQ(entries.size(), 5U);
+  for (auto& entry : entries)
+    EXPECT_EQ(callsToRead(entry.ino, entry.name), std::stoul(entry.name) > 256 ? 1U : 0U);
+}
+
 }  // namespace
 }  // namespace dfs

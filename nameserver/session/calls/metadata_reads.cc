@@ -2,20 +2,9 @@
 
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/session/calls/confirm_query.h"
-#include "nameserver/session/calls/rows_to_wire.h"
+#include "nameserver/session/calls/inline_contents.h"
 
 namespace dfs {
-
-template <typename Reply>
-void MetadataReads::addBlockMapIfSmall(const InodeAttr& attr, Reply reply) {
-  // This saves an RPC if the client reads the file next.
-  KJ_IF_MAYBE(cluster, queries_.cluster()) {
-    if (attr.kind != schema::Kind::FILE || attr.size == 0 || attr.size > cluster->blockBytes)
-      return;
-    auto rows = queries_.rows(attr.ino, 0, 1, 1);
-    if (rows.ok()) putRows(*rows, reply);
-  }
-}
 
 Errno MetadataReads::mayRead(CallOrigin caller, InodeId ino, Aspect aspect) {
   if (pins_.isStaleFor(caller, ino)) return Errno::STALE;
@@ -62,7 +51,9 @@ Errno MetadataReads::replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Re
   grants_.describe(*attr, results.initAttr());
   caches_.allowNames(id, parent, results.initKeep());
   results.getKeep().setAttr(caches_.allowAttributes(id, *attr));
-  if (results.getKeep().getAttr()) addBlockMapIfSmall(*attr, results);
+  if (results.getKeep().getAttr()) addBlockMapIfSmall(queries_, *attr, results);
+  if (attr->kind == schema::Kind::SYMLINK && !queries_.isClosedTo(parent, id))
+    addTargetIfShort(queries_, *attr, results);
   results.setView(queries_.viewVersion());
   if (params.getOwn() && leases_.holder(parent) == id)
     results.setGrant(grants_.offer(id, *attr, results.getAttr()));
@@ -135,7 +126,8 @@ Task<Errno> MetadataReads::readdir(CallOrigin caller, Rpc::ReaddirParams::Reader
     if (!attr.ok()) continue;
     grants_.describe(*attr, list[i].initAttr());
     list[i].setKeepAttr(caches_.allowAttributes(caller.session, *attr));
-    if (list[i].getKeepAttr()) addBlockMapIfSmall(*attr, list[i]);
+    if (list[i].getKeepAttr()) addBlockMapIfSmall(queries_, *attr, list[i]);
+    addTargetIfShort(queries_, *attr, list[i]);
     if (offers) list[i].setGrant(grants_.offer(caller.session, *attr, list[i].getAttr()));
   }
   co_return Errno::OK;

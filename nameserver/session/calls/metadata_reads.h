@@ -48,7 +48,6 @@ class MetadataReads {
   // False: the lease has to be recalled (G15).
   Errno replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Reader params,
                    Rpc::LookupResults::Builder results);
-  template <typename Reply> void addBlockMapIfSmall(const InodeAttr& attr, Reply reply);
 
   Queries& queries_;
   Replicator& replicator_;
