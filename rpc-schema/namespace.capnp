@@ -96,9 +96,18 @@ interface Session {
   # isBelow: one of its names lies in the tree of the directory `below`, if that is given.
   # takesReport: the holder may keep its lease and its unsynced data, if it reports what they change (G15).
   readdir @4 (ino :UInt64, cookie :UInt64, entriesMax :UInt32, attrs :Bool, own :Bool, unconfirmed :Bool, attrsOnlyAtEnd :Bool)
-      -> (err :T.Errno, entries :List(DirEntry), atEnd :Bool, parent :UInt64, keep :Keep, view :UInt64);
+      -> ReaddirResults;
   # Entries with keys above `cookie` (0: from the start). `.` and `..` are the client's work. own: as in lookup(), with `attrs`.
   # attrsOnlyAtEnd: `attrs` counts only if the answer reaches the directory's end.
+  struct ReaddirResults {
+    err @0 :T.Errno;
+    entries @1 :List(DirEntry);
+    atEnd @2 :Bool;
+    parent @3 :UInt64;
+    keep @4 :Keep;
+    view @5 :UInt64;
+    ino @6 :UInt64;      # of the directory; only in listTrees()
+  }
   struct DirEntry {
     name @0 :Data;
     ino @1 :UInt64;
@@ -272,6 +281,17 @@ interface Session {
   # applyInOrder(). claim() must follow, and may name their locks. The call may be repeated. STALE: one of them has ended.
   appliedRequests @44 (session :UInt64) -> (err :T.Errno, sequences :List(UInt64));
   # Those requests of an ended session that took effect, and whose answers it had not acknowledged (D5). NO_ENT: that is not known.
+
+  listTrees @45 (trees :List(Tree), entriesMax :UInt32, own :Bool, unconfirmed :Bool)
+      -> (err :T.Errno, listings :List(ReaddirResults), next :UInt64, nextEntries :UInt32);
+  # For the sender's cache (M13): whole listings with attributes, of at most entriesMax directories and those below them, depth
+  # first. Recalls nothing. A listing without `keep.name` is empty: that directory was passed over, and nothing says why.
+  # entriesMax: in all, at most kDirEntriesPerAnswerMax; each directory counts as one more. next: the directory that did not fit, if any;
+  # it has at least nextEntries. own: as in readdir(), also where the lease comes with this answer. Older name servers do not know this call.
+  struct Tree {
+    ino @0 :UInt64;
+    levels @1 :UInt32;   # of subdirectories
+  }
 }
 
 struct DiffQuery {

@@ -51,7 +51,7 @@ class MethodTable {
                           "readdirAt", "versions", "deleted",  "purge",      "keeping", "lastUse"});
     add<schema::Session>(
         members, {"usage", "quotas", "setQuota", "reserve", "snapshots", "changeSnapshots", "diff",
-                  "offsite", "changeOffsite", "settings", "takeOver"});
+                  "offsite", "changeOffsite", "settings", "takeOver", "listTrees"});
     add<schema::Session>(clients,
                          {"applyInOrder", "appliedRequests", "delegateLocks", "returnLocks"});
     add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks"});

@@ -36,7 +36,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "Group", "watch"},
     {Access::RESTRICTED, "NameServer", "attach died"},
     {Access::RESTRICTED, "Session", "usage quotas setQuota reserve snapshots changeSnapshots"},
-    {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings takeOver"},
+    {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings takeOver listTrees"},
     {Access::RESTRICTED, "Session",
      "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
      "unpin "

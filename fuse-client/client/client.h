@@ -133,6 +133,7 @@ class Client final : public Vfs {
   Accesses accesses_;
   OpLog oplog_;
   DirectoryLeases directoryLeases_;
+  ListAhead listAhead_;
   WriteBehind writeBehind_;
   Mutations mutations_;
   MetadataClient metadata_;

@@ -3,6 +3,8 @@
 #include "common/base/limits.h"
 #include "common/posix/xattr.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -48,11 +50,22 @@ DirectoryLeases::Question::Question(DirectoryLeases& leases, InodeId directory)
   ++leases_.questions_;
 }
 
+DirectoryLeases::Question::Question(DirectoryLeases& leases,
+                                    const std::vector<InodeId>& directories)
+    : leases_(leases),
+      wants_(leases.hasRoom() && std::ranges::any_of(directories,
+                                                     [&leases](InodeId ino) {
+                                                       return leases.holds(ino).orDefault(false);
+                                                     })),
+      era_(leases.session_.era()) {
+  ++leases_.questions_;
+}
+
 DirectoryLeases::Question::~Question() noexcept(false) {
   if (--leases_.questions_ == 0) leases_.refused_.clear();
 }
 
-void DirectoryLeases::Question::take(schema::Attr::Reader attr, uint64_t sequence) {
+void DirectoryLeases::Question::take(schema::Attr::Reader attr, uint64_t sequence, InodeId in) {
   InodeId ino(attr.getIno());
   auto refused = leases_.refused_.find(ino);
   bool overtaken = refused != leases_.refused_.end() && refused->second >= sequence;
@@ -60,21 +73,26 @@ void DirectoryLeases::Question::take(schema::Attr::Reader attr, uint64_t sequenc
   // An acquire gets the same grant. Returned from here, it would go without the file's writes.
   if (leases_.fileLeases_.isInUse(ino)) return;
   leases_.noteGrant(attr);
-  if (attr.getKind() == schema::Kind::FILE) return leases_.put(ino, sequence, directory_);
+  if (attr.getKind() == schema::Kind::FILE) return leases_.put(ino, sequence, in);
   leases_.adopt(ino, sequence, InodeId(attr.getQuota()));
 }
 
 void DirectoryLeases::Question::answered(schema::Session::ApplyResults::Reader answer) {
-  take(answer.getParent(), answer.getParentGrant());
+  take(answer.getParent(), answer.getParentGrant(), InodeId());
   if (wantsParent_) leases_.runDirectory_ = InodeId(answer.getParent().getIno());
 }
 
 void DirectoryLeases::Question::answered(schema::Session::LookupResults::Reader answer) {
-  take(answer.getAttr(), answer.getGrant());
+  take(answer.getAttr(), answer.getGrant(), directory_);
 }
 
-void DirectoryLeases::Question::answered(schema::Session::ReaddirResults::Reader answer) {
-  for (auto entry : answer.getEntries()) take(entry.getAttr(), entry.getGrant());
+void DirectoryLeases::Question::answered(InodeId directory,
+                                         schema::Session::ReaddirResults::Reader answer) {
+  if (!wants_) return;
+  for (auto entry : answer.getEntries()) {
+    if (entry.getGrant() != 0) take(entry.getAttr(), entry.getGrant(), directory);
+  }
+  if (auto* one = leases_.find(directory)) one->hasAskedForLeases = true;
 }
 
 void DirectoryLeases::adopt(InodeId directory, uint64_t sequence, InodeId quota) {
@@ -234,6 +252,11 @@ bool DirectoryLeases::isExclusive(InodeId ino) {
   return fileLeases_.isExclusive(ino);
 }
 
+bool DirectoryLeases::lacksEntryLeases(InodeId directory) {
+  auto* one = find(directory);
+  return one != nullptr && !one->leaving && !one->hasAskedForLeases && hasRoom();
+}
+
 Time DirectoryLeases::lastOwnChange(InodeId ino) {
   if (!isLeased(ino)) return {};
   KJ_IF_MAYBE(attr, cache_.attributes(ino)) return fromWire(attr->getCtime());
@@ -283,7 +306,7 @@ Task<DirectoryLeases::Page> DirectoryLeases::readdir(InodeId directory, uint64_t
         return request;
       });
   bool kept = answer.getErr() == Errno::OK && cache_.insert(directory, from, answer);
-  question.answered(answer);
+  question.answered(directory, answer);
   auto entries = answer.getEntries();
   auto upTo = entries.size() == 0 ? from : entries[entries.size() - 1].getCookie();
   co_return Page{kj::mv(answer), kept, upTo};

@@ -37,16 +37,17 @@ class DirectoryLeases {
    public:
     Question(DirectoryLeases& leases, schema::Command::Reader command, bool wants);
     Question(DirectoryLeases& leases, InodeId directory);  // about what is in it
+    Question(DirectoryLeases& leases, const std::vector<InodeId>& directories);  // or below them
     ~Question() noexcept(false);
     KJ_DISALLOW_COPY(Question);
     bool wants() const { return wants_; }
     bool wantsParent() const { return wantsParent_; }  // as in Session.apply
     void answered(schema::Session::ApplyResults::Reader answer);
     void answered(schema::Session::LookupResults::Reader answer);
-    void answered(schema::Session::ReaddirResults::Reader answer);
+    void answered(InodeId directory, schema::Session::ReaddirResults::Reader answer);
 
    private:
-    void take(schema::Attr::Reader attr, uint64_t sequence);
+    void take(schema::Attr::Reader attr, uint64_t sequence, InodeId in);
 
     DirectoryLeases& leases_;
     const InodeId directory_;
@@ -70,6 +71,7 @@ class DirectoryLeases {
   void addClaims(Claims& claims) const;
 
   bool isExclusive(InodeId ino);  // by either kind of lease, and not recalled
+  bool lacksEntryLeases(InodeId directory);  // it is held, and has not been listed since
   Time lastOwnChange(InodeId ino);  // the cached ctime of what only this mount can change; else 0
   kj::Maybe<kj::Promise<void>> accessesSent(schema::Command::Reader command);
   // The pending access times of the inodes that it changes, if these are leased or the times were shown. Null: it need not wait.
@@ -109,6 +111,7 @@ class DirectoryLeases {
     uint64_t listedTo = 0;  // the cookie up to which it was asked what is there
     bool listed = false;    // to the end
     bool listing = false;
+    bool hasAskedForLeases = false;  // of its entries, in any listing
     std::shared_ptr<const Acl> defaultAcl;
     uint64_t aclChanges = 0;
   };

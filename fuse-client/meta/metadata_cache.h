@@ -54,6 +54,7 @@ class MetadataCache {
   // leases: attributes that are cached under these are invalidated together with those here.
   void limit(size_t most) { most_ = most; }
   // Names, inodes, targets of links, of each so many: then the eighth that was used least recently is evicted.
+  size_t limit() const { return most_; }
   KJ_DISALLOW_COPY(MetadataCache);
 
   kj::Maybe<InodeId> lookup(InodeId parent, const std::string& name);

@@ -31,6 +31,9 @@ class OpLog {
               const schema::Attr::Reader* source = nullptr);
   // Passes the predicted outcome to MetadataCache::insertPredicted(). REQUIRES: hasRoom().
   bool empty() const { return queue_.empty() && inherited_.empty() && !replaying_; }
+  bool isReplaying() const {
+    return replaying_ || !inherited_.empty();
+  }              // the cache does not know what that changes
   void hurry();  // sends what is queued at once
   kj::Promise<void> caughtUp();
   // The name server has applied all that is queued now, or it is lost.

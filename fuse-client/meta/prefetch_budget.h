@@ -12,15 +12,17 @@ namespace dfs {
 class PrefetchBudget {
  public:
   struct Rates {
-    double itemsMax;  // also at the start
+    double itemsMax;
     double perHit, perMiss;
   };
   explicit PrefetchBudget(Rates rates) : rates_(rates), items_(rates.itemsMax) {}
+  PrefetchBudget(Rates rates, double items) : rates_(rates), items_(items) {}
 
   bool allows() const { return items_ > 0; }  // a batch of any size
+  uint64_t items() const { return allows() ? static_cast<uint64_t>(items_) : 0; }
   void fetched(uint64_t items) { items_ -= static_cast<double>(items); }
   void hit(uint64_t items = 1) { earn(rates_.perHit * static_cast<double>(items)); }
-  void missed() { earn(rates_.perMiss); }
+  void missed(uint64_t items = 1) { earn(rates_.perMiss * static_cast<double>(items)); }
 
  private:
   void earn(double items) { items_ = std::min(items_ + items, rates_.itemsMax); }

@@ -13,12 +13,13 @@ constexpr size_t kListingsTrackedMax = 256;
 }  // namespace
 
 Directories::Directories(KernelCache& kernel, MetadataCache& cache,
-                         DirectoryLeases& directoryLeases, MetadataClient& metadata,
-                         Accesses& accesses, FileTable& files, Attributes& attributes,
-                         InodeRefs& refs)
+                         DirectoryLeases& directoryLeases, ListAhead& listAhead,
+                         MetadataClient& metadata, Accesses& accesses, FileTable& files,
+                         Attributes& attributes, InodeRefs& refs)
     : kernel_(kernel),
       cache_(cache),
       directoryLeases_(directoryLeases),
+      listAhead_(listAhead),
       metadata_(metadata),
       accesses_(accesses),
       files_(files),
@@ -47,6 +48,7 @@ kj::Promise<Outcome<std::vector<Listing>>> Directories::read(InodeId ino, uint64
   if (cookie == 0) {
     accesses_.accessed(ino);
     attributesAskedTo_.erase(ino);
+    listAhead_.listingBegins(ino);
   }
   kj::Promise<Result> work = readPage(ino, cookie, entriesMax, attrs);
   return work.then([this](Result&& list) {
@@ -108,6 +110,7 @@ uint32_t Directories::entriesToFetch(InodeId ino, uint64_t from, uint32_t wanted
 
 Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t cookie,
                                                           uint32_t entriesMax, bool attrs) {
+  if (cookie == 0 && listAhead_.isFetching(ino)) co_await listAhead_.fetched(ino);
   if (accesses_.pending(ino)) {
     // The kernel asks for the time of access after this answer, but may take an earlier one about the directory later.
     kernel_.directoryTimeouts().end(ino);
@@ -119,7 +122,10 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
   auto known = cached(ino, cookie, entriesMax, attrs);
   if (known == nullptr && isGuess && isKnownToBeLarge(ino))
     known = cached(ino, cookie, entriesMax, false);
-  KJ_IF_MAYBE(list, known) co_return kj::mv(*list);
+  KJ_IF_MAYBE(list, known) {
+    listAhead_.pageListed(ino, true);
+    co_return kj::mv(*list);
+  }
   uint32_t dots = cookie == 0 ? 2 : cookie == kCookieDot ? 1 : 0;
   uint32_t wanted = entriesMax > dots ? entriesMax - dots : 1;
   auto from = kj::max(cookie, kCookieDotDot);
@@ -129,6 +135,7 @@ Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t 
   auto& answer = page.answer;
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
   if (attrs && (!isGuess || answer.getAtEnd())) noteAttributesAsked(ino, page.upTo);
+  listAhead_.pageListed(ino, false);
   co_return co_await deliver(ino, kj::mv(page), dots, entriesMax, asked);
 }
 

@@ -8,6 +8,7 @@
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/accesses.h"
 #include "fuse-client/meta/directory_leases.h"
+#include "fuse-client/meta/list_ahead.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/ops/inode_refs.h"
@@ -19,7 +20,7 @@ namespace dfs {
 class Directories {
  public:
   Directories(KernelCache& kernel, MetadataCache& cache, DirectoryLeases& directoryLeases,
-              MetadataClient& metadata, Accesses& accesses, FileTable& files,
+              ListAhead& listAhead, MetadataClient& metadata, Accesses& accesses, FileTable& files,
               Attributes& attributes, InodeRefs& refs);
   KJ_DISALLOW_COPY(Directories);
 
@@ -51,6 +52,7 @@ class Directories {
   KernelCache& kernel_;
   MetadataCache& cache_;
   DirectoryLeases& directoryLeases_;
+  ListAhead& listAhead_;
   MetadataClient& metadata_;
   Accesses& accesses_;
   FileTable& files_;

@@ -5,11 +5,12 @@
 namespace dfs {
 
 Lookups::Lookups(KernelCache& kernel, MetadataCache& cache, DirectoryLeases& directoryLeases,
-                 MetadataClient& metadata, Accesses& accesses, FileTable& files,
-                 Attributes& attributes, InodeRefs& refs, kj::TaskSet& tasks)
+                 ListAhead& listAhead, MetadataClient& metadata, Accesses& accesses,
+                 FileTable& files, Attributes& attributes, InodeRefs& refs, kj::TaskSet& tasks)
     : kernel_(kernel),
       cache_(cache),
       directoryLeases_(directoryLeases),
+      listAhead_(listAhead),
       metadata_(metadata),
       accesses_(accesses),
       files_(files),
@@ -58,6 +59,8 @@ Task<Lookups::Found> Lookups::fetch(InodeId parent, std::string name, bool saved
 }
 
 Task<Outcome<Attr>> Lookups::lookupEntry(InodeId parent, std::string name, bool saved) {
+  if (listAhead_.isFetching(parent) && cache_.lookup(parent, name) == nullptr)
+    co_await listAhead_.fetched(parent);
   for (bool again = false;; again = true) {
     auto asked = files_.ticket();
     Found found;

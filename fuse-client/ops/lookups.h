@@ -9,6 +9,7 @@
 #include "fuse-client/meta/accesses.h"
 #include "fuse-client/meta/directory_leases.h"
 #include "fuse-client/meta/directory_prefetch.h"
+#include "fuse-client/meta/list_ahead.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/ops/inode_refs.h"
@@ -18,8 +19,8 @@ namespace dfs {
 class Lookups {
  public:
   Lookups(KernelCache& kernel, MetadataCache& cache, DirectoryLeases& directoryLeases,
-          MetadataClient& metadata, Accesses& accesses, FileTable& files, Attributes& attributes,
-          InodeRefs& refs, kj::TaskSet& tasks);
+          ListAhead& listAhead, MetadataClient& metadata, Accesses& accesses, FileTable& files,
+          Attributes& attributes, InodeRefs& refs, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Lookups);
 
   kj::Promise<Outcome<Attr>> lookup(InodeId parent, std::string name, bool saved = false);
@@ -41,6 +42,7 @@ class Lookups {
   KernelCache& kernel_;
   MetadataCache& cache_;
   DirectoryLeases& directoryLeases_;
+  ListAhead& listAhead_;
   MetadataClient& metadata_;
   Accesses& accesses_;
   FileTable& files_;

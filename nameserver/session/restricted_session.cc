@@ -165,6 +165,16 @@ class RestrictedSession final : public schema::Session::Server {
               [&](auto entry) { return !c.tree().hides(ino, entry.getName()); });
         });
   }
+  kj::Promise<void> listTrees(ListTreesContext context) override {
+    // ListingReplies checks each directory as it reads it.
+    auto params = context.getParams();
+    if (params.getTrees().size() > kDirEntriesPerAnswerMax)
+      return refuse(context, [](Confinement&) { return Errno::INVAL; });
+    auto request = inner_.listTreesRequest();
+    request.setTrees(params.getTrees());
+    request.setEntriesMax(params.getEntriesMax());
+    return pass(context, kj::mv(request));
+  }
   kj::Promise<void> readlink(ReadlinkContext context) override {
     InodeId ino(context.getParams().getIno());
     auto request = inner_.readlinkRequest();

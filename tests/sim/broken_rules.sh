@@ -16,6 +16,7 @@ rules() {
 M1-told-before-it-changes	nameserver/session/leases/watches.cc	change->forgotten_ = kj::joinPromises(drops.finish());	if (BROKEN) tasks_.add(kj::joinPromises(drops.finish())); else change->forgotten_ = kj::joinPromises(drops.finish());
 M2-three-seconds	fuse-client/meta/metadata_cache.h	return clock_.bootMs() < untilMs_;	return BROKEN ? untilMs_ != 0 : clock_.bootMs() < untilMs_;
 M10-read-ahead-of-one-version	fuse-client/file/read_ahead.cc	if (streams.version != request.version)	if (!BROKEN && streams.version != request.version)
+M13-ahead-of-no-holder	nameserver/session/calls/listing_replies.cc	if (isBusy ||	if ((!BROKEN && isBusy) ||
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ &&	return (BROKEN || keep.getCount() >= heard_) &&
 Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));	auto err = Errno::OK; if (!BROKEN) err = co_await syncStamps(kj::addRef(*file));
 C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;	return BROKEN || env_.clock.bootMs() < rightUntilMs_;

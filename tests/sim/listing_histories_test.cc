@@ -1,12 +1,18 @@
 // Listings, and what is fetched with them and ahead of them: it costs few RPCs, is never stale, and disturbs no other mount.
 
 #include "tests/sim/history.h"
+#include "tests/sim/restricted_history.h"
+#include "tests/sim/world/world.h"
 
 #include <gtest/gtest.h>
 
 #include <fcntl.h>
 
+#include <algorithm>
+#include <array>
+#include <iterator>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -75,6 +81,17 @@ struct TreeWalks : History {
   std::vector<Listing> listed(uint32_t i, InodeId directory, bool attrs = true) {
     return get<std::vector<Listing>>(list(i, directory, attrs));
   }
+  Task<uint32_t> walk(uint32_t i, InodeId directory, uint32_t levels = UINT32_MAX) {
+    // As du does. Returns the number of entries.
+    auto entries = co_await list(i, directory);
+    uint32_t count = entries.size();
+    for (auto& entry : entries) {
+      if (entry.kind != schema::Kind::DIRECTORY || levels == 0) continue;
+      auto below = co_await walk(i, entry.ino, levels - 1);
+      count += below;
+    }
+    co_return count;
+  }
   template <typename Work> uint64_t callsFor(uint32_t i, Work work) {
     auto before = nameCalls(i);
     work();
@@ -137,6 +154,226 @@ TEST(ListingHistories, ShortLinkTargetsComeWithListingsAndLookups) {
   ASSERT_EQ(entries.size(), 5U);
   for (auto& entry : entries)
     EXPECT_EQ(callsToRead(entry.ino, entry.name), std::stoul(entry.name) > 256 ? 1U : 0U);
+}
+
+TEST(ListingHistories, M13AWalkCostsFarLessThanAnRpcForEachDirectory) {
+  for (uint64_t memoryBytes : {uint64_t(kMountMemory), uint64_t(2) << 20}) {
+    TreeWalks c(1, 7, memoryBytes);
+    c.makeTree(7, 3, 2);  // 400 directories
+    auto calls = c.callsFor(1, [&]() { EXPECT_EQ(c.get<uint32_t>(c.walk(1, c.home)), 1'199U); });
+    EXPECT_LE(calls, 50U) << memoryBytes;
+  }
+}
+
+TEST(ListingHistories, M13AWalkThatStopsHasFetchedLittleMoreAndMovedNoAccessTime) {
+  TreeWalks c;
+  c.makeTree(6, 3, 0);
+  std::vector<InodeId> second;
+  for (int n = 0; n < 36; ++n)
+    second.push_back(c.find(0, {"d" + std::to_string(n / 6), "d" + std::to_string(n % 6)}));
+  EXPECT_EQ(c.get<uint32_t>(c.walk(1, c.home, 1)), 42U);
+  c.pass(2'000);
+  EXPECT_EQ(c.callsFor(1, [&]() { c.pass(6'000); }), 0U);
+  for (auto ino : second) {
+    auto attr = *c.get(c.vfs(0).getattr(ino));
+    EXPECT_EQ(attr.atime, attr.btime);
+  }
+  for (auto ino : second) {
+    EXPECT_GT(c.callsFor(1, [&]() { c.listed(1, ino); }), 0U) << "the next level was fetched";
+    c.pass(6'000);
+  }
+}
+
+TEST(ListingHistories, M13AWriterKeepsItsLeaseAndIsNotWaitedFor) {
+  TreeWalks c;
+  c.makeTree(5, 2, 8);
+  auto busy = c.find(0, {"d3", "d1"});
+  for (const auto* name : {"f0", "f1"})
+    ASSERT_EQ(c.get(c.vfs(0).unlink(busy, name, {})), Errno::OK);
+  c.pass(200);
+  c.isolate(c.clientName(0));
+  std::vector<InodeId> stack{c.home};
+  while (!stack.empty()) {
+    auto entries = c.get<std::vector<Listing>>(c.list(1, stack.back()), 200);
+    stack.pop_back();
+    for (auto n = entries.size(); n-- > 0;) {
+      if (entries[n].kind == schema::Kind::DIRECTORY && entries[n].ino != busy)
+        stack.push_back(entries[n].ino);
+    }
+  }
+  auto ahead = c.statistics(0)["name"]["ahead"].get<uint64_t>();
+  EXPECT_EQ(c.get(c.vfs(0).unlink(busy, "f2", {})), Errno::OK);
+  EXPECT_EQ(c.statistics(0)["name"]["ahead"], ahead + 1);
+  c.unisolate(c.clientName(0));
+  EXPECT_EQ(c.listed(1, busy).size(), 5U);
+}
+
+std::map<InodeId, std::set<std::string>> rawListTrees(RawSession& s,
+                                                      const std::vector<InodeId>& tops) {
+  // In a session of its own, because only one that caches gets listings.
+  struct Silent final : schema::Callback::Server {};
+  auto attach = s.nameServer.attachRequest();
+  attach.setSession(s.id + 100);
+  attach.setFresh(true);
+  attach.setRemembers(1);
+  attach.setCallback(kj::heap<Silent>());
+  auto attached = s.ask(attach);
+  EXPECT_EQ(attached.getErr(), Errno::OK);
+  auto request = attached.getSession().listTreesRequest();
+  auto trees = request.initTrees(tops.size());
+  for (unsigned i = 0; i < trees.size(); ++i) {
+    trees[i].setIno(tops[i].value);
+    trees[i].setLevels(10);
+  }
+  request.setEntriesMax(1'000);
+  request.setOwn(true);
+  auto answer = s.ask(request);
+  EXPECT_EQ(answer.getErr(), Errno::OK);
+  std::map<InodeId, std::set<std::string>> all;
+  for (auto listing : answer.getListings()) {
+    for (auto entry : listing.getEntries()) {
+      all[InodeId(listing.getIno())].insert(textOf(entry.getName()));
+      EXPECT_EQ(entry.getGrant(), 0U);
+    }
+  }
+  return all;
+}
+
+TEST(ListingHistories, M13ARestrictedMachineGetsOnlyWhatItMayList) {
+  Restricted c;
+  std::vector<InodeId> tops{c.in, c.out, kRootInode, c.secret};
+  for (uint32_t mode : {0700, 0711, 0744, 0755}) {
+    auto directory = c.mkdir(c.in, std::to_string(mode), mode);
+    auto below = c.mkdir(directory, "below");
+    c.put(below, "file", "text");
+    tops.insert(tops.end(), {directory, below});
+  }
+  c.restrict({.path = "/in", .fixedUser = true, .uid = 1000, .gid = 1000});
+  c.pass(70'000);  // the leases go back
+  auto s = c.raw(1);
+  std::set<InodeId> listed;
+  for (auto& [ino, names] : rawListTrees(*s, tops)) listed.insert(ino);
+  EXPECT_EQ(listed, (std::set<InodeId>{c.in, tops[7], tops[10], tops[11]}));
+}
+
+class WalkOracle {
+  // Two mounts change a tree and walk it, one step at a time, while what they fetch ahead is in flight. Every answer is exact.
+ public:
+  explicit WalkOracle(uint64_t seed) : c_(seed % 2 == 0 ? 3 : 1, seed), random_(seed) {
+    tree_[c_.home];
+    while (tree_.size() < 60) create(0, anyDirectory());
+    c_.forgetEverything();
+  }
+
+  void step() {
+    auto i = static_cast<uint32_t>(random_.below(2));
+    auto kind = random_.below(1'000);
+    if (kind < 5) return failOver();
+    if (kind < 10) return changeWhileAway(i);
+    if (kind < 150) return change(i);
+    for (auto steps = random_.below(4) + 1; steps > 0; --steps) walkOn(i);
+  }
+  uint32_t listedAhead() const { return listedAhead_; }
+
+ private:
+  struct Entry {
+    InodeId ino;
+    uint32_t mode;
+  };
+
+  InodeId anyDirectory() { return std::next(tree_.begin(), random_.below(tree_.size()))->first; }
+  void create(uint32_t i, InodeId directory) {
+    auto name = "n" + std::to_string(++names_);
+    auto kind = random_.chance(40) ? schema::Kind::DIRECTORY : schema::Kind::FILE;
+    auto made = *c_.get(c_.vfs(i).mknod(directory, name, kind, 0755, 0, {}));
+    tree_.at(directory)[name] = {made.ino, made.mode};
+    if (kind == schema::Kind::DIRECTORY) tree_[made.ino];
+  }
+  void change(uint32_t i) {
+    // Often where a walk is about to come.
+    const auto& stack = stacks_.at(random_.below(2));
+    auto directory = stack.empty() || random_.chance(40) ? anyDirectory() : stack.back();
+    if (!tree_.contains(directory)) return;
+    auto& entries = tree_.at(directory);
+    if (entries.empty() || random_.chance(35)) return create(i, directory);
+    auto entry = std::next(entries.begin(), random_.below(entries.size()));
+    auto ino = entry->second.ino;
+    bool isDirectory = tree_.contains(ino);
+    if (random_.chance(40) || (isDirectory && !tree_.at(ino).empty())) {
+      SetAttr set;
+      set.mode = true;
+      set.to.mode = entry->second.mode ^= 1;
+      ASSERT_TRUE(c_.get(c_.vfs(i).setattr(ino, set, nullptr, {})).ok());
+      return;
+    }
+    auto& vfs = c_.vfs(i);
+    ASSERT_EQ(c_.get(isDirectory ? vfs.rmdir(directory, entry->first, {})
+                                 : vfs.unlink(directory, entry->first, {})),
+              Errno::OK);
+    entries.erase(entry);
+    tree_.erase(ino);
+  }
+  void save(uint32_t i) { EXPECT_EQ(c_.get(c_.vfs(i).fsync(kRootInode, false)), Errno::OK); }
+  void changeWhileAway(uint32_t away) {
+    save(away);
+    c_.isolate(c_.clientName(away));
+    change(1 - away);
+    c_.unisolate(c_.clientName(away));
+    auto isBack = [this, away]() {
+      auto session = c_.statistics(away)["name"];
+      return session["attached"] == true && session["leaseValid"] == true;
+    };
+    ASSERT_TRUE(c_.passUntil(isBack, 60'000));
+  }
+  void failOver() {
+    for (uint32_t i = 0; i < 2; ++i) save(i);
+    for (uint32_t i = 0; i < 2; ++i) walkOn(i);
+    auto leader = c_.leader().value_or(0);
+    c_.killName(leader);
+    c_.startName(leader);
+    ASSERT_TRUE(c_.waitHealthy(60'000));
+    seen_ = {};
+  }
+  void walkOn(uint32_t i) {
+    auto& stack = stacks_.at(i);
+    if (stack.empty()) stack.push_back(c_.home);
+    auto directory = stack.back();
+    stack.pop_back();
+    if (!tree_.contains(directory)) return;
+    std::vector<Listing> entries;
+    auto calls = c_.callsFor(i, [&]() { entries = c_.listed(i, directory); });
+    listedAhead_ += seen_.at(i).insert(directory).second && calls == 0 && !entries.empty();
+    const auto& expected = tree_.at(directory);
+    ASSERT_EQ(entries.size(), expected.size());
+    for (auto n = entries.size(); n-- > 0;) {
+      auto found = expected.find(entries[n].name);
+      ASSERT_TRUE(found != expected.end()) << entries[n].name;
+      EXPECT_EQ(entries[n].ino, found->second.ino);
+      KJ_IF_MAYBE(attr, entries[n].attr) EXPECT_EQ(attr->mode, found->second.mode);
+      if (entries[n].kind == schema::Kind::DIRECTORY) stack.push_back(entries[n].ino);
+    }
+  }
+
+  TreeWalks c_;
+  SimRandom random_;
+  std::map<InodeId, std::map<std::string, Entry>> tree_;
+  std::array<std::vector<InodeId>, 2> stacks_;
+  std::array<std::set<InodeId>, 2> seen_;  // listed under this leader
+  uint32_t names_ = 0;
+  uint32_t listedAhead_ = 0;
+};
+
+TEST(ListingHistories, M13WalksAmidChangesAndFailoversSeeNothingStale) {
+  uint32_t listedAhead = 0;
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    WalkOracle oracle(seed);
+    for (int step = 0; step < 600 && !HasFailure(); ++step) {
+      SCOPED_TRACE("seed " + std::to_string(seed) + ", step " + std::to_string(step));
+      oracle.step();
+    }
+    listedAhead += oracle.listedAhead();
+  }
+  EXPECT_GT(listedAhead, 80U);
 }
 
 }  // namespace

@@ -34,6 +34,7 @@ class LeaseGrants {
 
   void describe(const InodeAttr& attr, schema::Attr::Builder to);
   // With the data version and, while the inode is leased, its quota.
+  std::optional<Confinement> confinementOf(SessionId id) { return leases_.confinementOf(id); }
   uint64_t grantCount() const { return grantCount_; }
 
  private:

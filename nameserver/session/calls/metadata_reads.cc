@@ -103,34 +103,14 @@ Task<Errno> MetadataReads::readdir(CallOrigin caller, Rpc::ReaddirParams::Reader
   auto hold = co_await leases_.use(ino, caller.session);
   co_await confirmQuery(replicator_, params);
   if (auto err = mayRead(caller, ino, Aspect::CONTENTS); err != Errno::OK) co_return err;
-  auto max = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
-  if (max == 0) max = kDirEntriesPerAnswerMax;
-  auto directory = queries_.getattr(ino);
-  auto entries = queries_.readdir(ino, params.getCookie(), max);
-  if (!entries.ok() || !directory.ok()) co_return entries.err();
-  results.setAtEnd(entries->size() < max);
-  results.setParent(directory->parent.value);
-  results.setView(queries_.viewVersion());
-  caches_.allowNames(caller.session, ino, results.initKeep());
-  bool offers = params.getOwn() && leases_.holder(ino) == caller.session;
-  bool attrs = params.getAttrs() && (results.getAtEnd() || !params.getAttrsOnlyAtEnd());
-  auto list = results.initEntries(entries->size());
-  for (unsigned i = 0; i < list.size(); ++i) {
-    auto& entry = (*entries)[i];
-    list[i].setName(meta::bytesOf(entry.name));
-    list[i].setIno(entry.ino.value);
-    list[i].setKind(entry.kind);
-    list[i].setCookie(entry.cookie);
-    if (!attrs || leases_.heldByOther(entry.ino, caller.session)) continue;  // G10
-    auto attr = queries_.getattr(entry.ino);
-    if (!attr.ok()) continue;
-    grants_.describe(*attr, list[i].initAttr());
-    list[i].setKeepAttr(caches_.allowAttributes(caller.session, *attr));
-    if (list[i].getKeepAttr()) addBlockMapIfSmall(queries_, *attr, list[i]);
-    addTargetIfShort(queries_, *attr, list[i]);
-    if (offers) list[i].setGrant(grants_.offer(caller.session, *attr, list[i].getAttr()));
-  }
-  co_return Errno::OK;
+  co_return listings_.putPage(caller.session, params, results);
+}
+
+Task<Errno> MetadataReads::listTrees(CallOrigin caller, Rpc::ListTreesParams::Reader params,
+                                     Rpc::ListTreesResults::Builder results) {
+  co_await grace_.admit(caller);
+  co_await confirmQuery(replicator_, params);
+  co_return listings_.putTrees(caller.session, params, results);
 }
 
 Task<Errno> MetadataReads::readlink(CallOrigin caller, Rpc::ReadlinkParams::Reader params,

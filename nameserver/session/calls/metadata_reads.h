@@ -6,6 +6,7 @@
 
 #include "nameserver/session/base/orphan_pins.h"
 #include "nameserver/session/calls/lease_grants.h"
+#include "nameserver/session/calls/listing_replies.h"
 #include "nameserver/session/leases/writer_reports.h"
 
 namespace dfs {
@@ -33,6 +34,8 @@ class MetadataReads {
                       Rpc::GetattrResults::Builder results);
   Task<Errno> readdir(CallOrigin caller, Rpc::ReaddirParams::Reader params,
                       Rpc::ReaddirResults::Builder results);
+  Task<Errno> listTrees(CallOrigin caller, Rpc::ListTreesParams::Reader params,
+                        Rpc::ListTreesResults::Builder results);  // recalls nothing
   Task<Errno> readlink(CallOrigin caller, Rpc::ReadlinkParams::Reader params,
                        Rpc::ReadlinkResults::Builder results);
   Task<Errno> getxattr(CallOrigin caller, Rpc::GetxattrParams::Reader params,
@@ -57,6 +60,7 @@ class MetadataReads {
   ClientCaches& caches_;
   LeaseGrants& grants_;
   WriterReports& reports_;
+  ListingReplies listings_{queries_, leases_, caches_, grants_};
 };
 
 }  // namespace dfs

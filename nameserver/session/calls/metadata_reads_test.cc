@@ -87,5 +87,85 @@ TEST(MetadataReads, AListingOmitsTheAttributesOfLeasedFilesInsteadOfRecallingThe
   for (auto entry : entries) EXPECT_EQ(entry.hasAttr(), entry.getIno() != kFileF.value);
 }
 
+struct TreesAlone : ReadsAlone {
+  // /a/b/c and /e, with a file `f` in the first three. Session A may cache.
+  explicit TreesAlone(const EarlierTerm& earlier) : ReadsAlone(earlier) {
+    for (auto* name : {"a", "b", "c"}) {
+      chain.push_back(
+          create(chain.empty() ? kRootInode : chain.back(), name, schema::Kind::DIRECTORY));
+      create(chain.back(), "f", schema::Kind::FILE);
+    }
+    empty = create(kRootInode, "e", schema::Kind::DIRECTORY);
+    caller = connect(a);
+    caches.watches().attached(kSessionA, 1);
+  }
+  InodeId create(InodeId parent, kj::StringPtr name, schema::Kind kind) {
+    commit([&](auto what) {
+      fillCreate(what, name);
+      what.getCreate().setParent(parent.value);
+      what.getCreate().setKind(kind);
+    });
+    return queries.lookup(parent, name.asBytes())->ino;
+  }
+  Rpc::ListTreesResults::Reader list(uint32_t entriesMax, uint32_t levels, bool own = false) {
+    auto params = make<Rpc::ListTreesParams>();
+    auto trees = params.initTrees(2);
+    trees[0].setIno(chain[0].value);
+    trees[0].setLevels(levels);
+    trees[1].setIno(empty.value);
+    params.setEntriesMax(entriesMax);
+    params.setOwn(own);
+    auto results = make<Rpc::ListTreesResults>();
+    EXPECT_EQ(finish(reads.listTrees(caller, params, results)), Errno::OK);
+    return results;
+  }
+  static std::vector<InodeId> listed(Rpc::ListTreesResults::Reader results) {
+    std::vector<InodeId> inos;
+    for (auto listing : results.getListings()) {
+      if (listing.getKeep().getName()) inos.emplace_back(listing.getIno());
+    }
+    return inos;
+  }
+
+  std::vector<InodeId> chain;
+  InodeId empty;
+  CallOrigin caller;
+};
+
+TEST(MetadataReads, M13TreesAreListedDepthFirstAsFarAsTheyFit) {
+  Rig<TreesAlone> r;
+  auto results = r.list(7, 9);
+  EXPECT_EQ(r.listed(results), (std::vector{r.chain[0], r.chain[1]}));
+  EXPECT_EQ(results.getNext(), r.chain[2].value);
+  EXPECT_EQ(results.getNextEntries(), 1U);
+  EXPECT_EQ(r.listed(r.list(100, 9)), (std::vector{r.chain[0], r.empty})) << "it knows the others";
+}
+
+TEST(MetadataReads, M13TreesEndAtTheLevelThatIsAskedFor) {
+  Rig<TreesAlone> r;
+  EXPECT_EQ(r.listed(r.list(100, 1)), (std::vector{r.chain[0], r.chain[1], r.empty}));
+}
+
+TEST(MetadataReads, M13ADirectoryThatAnotherHoldsIsNeitherRecalledNorWatched) {
+  Rig<TreesAlone> r;
+  r.connect(r.b);
+  r.hold(kSessionB, r.chain[1]);
+  EXPECT_EQ(r.listed(r.list(100, 9)), (std::vector{r.chain[0], r.empty}));
+  r.world.pass(10);
+  EXPECT_TRUE(r.b.seen.recalls.empty());
+  EXPECT_FALSE(r.caches.watches().watchedBy(kSessionA, r.chain[1]));
+}
+
+TEST(MetadataReads, D6LeasesComeWithTheWholeTreeBelowALeasedDirectory) {
+  Rig<TreesAlone> r;
+  r.hold(kSessionA, r.chain[0]);
+  size_t grants = 0;
+  for (auto listing : r.list(100, 9, true).getListings()) {
+    for (auto entry : listing.getEntries()) grants += entry.getGrant() != 0;
+  }
+  EXPECT_EQ(grants, 5U);
+  EXPECT_FALSE(r.leases.table().holder(r.empty));
+}
+
 }  // namespace
 }  // namespace dfs::sessions_test

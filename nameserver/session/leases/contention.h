@@ -15,6 +15,7 @@ class Contention {
   void recalled(InodeId ino, uint64_t nowMs) { contended_[ino] = {.recalledMs = nowMs}; }
   void used(InodeId ino, SessionId session);
   bool mayOffer(InodeId ino, SessionId session);  // counts the refusal
+  bool contains(InodeId ino) const { return contended_.contains(ino); }
   void expire(uint64_t nowMs);
 
  private:

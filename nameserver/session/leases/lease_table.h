@@ -87,6 +87,7 @@ class LeaseTable {
   // At once and without a recall: nobody else holds, uses or waits for it.
   bool heldByOther(InodeId ino, SessionId session);
   // Or about to be.
+  bool isContended(InodeId ino) const { return contention_.contains(ino); }
   SessionId holder(InodeId ino);
   uint64_t sequence(InodeId ino);  // of the grant that stands; 0: none
 

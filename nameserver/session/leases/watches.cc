@@ -111,6 +111,11 @@ Task<void> Watches::evictOldest(SessionId id) {
   co_await drop(id, std::vector<InodeId>(oldest.begin(), oldest.end()));
 }
 
+bool Watches::watchedBy(SessionId id, InodeId ino) {
+  auto* watcher = find(id);
+  return watcher != nullptr && watcher->inodes.contains(ino.value);
+}
+
 bool Watches::watchedByOther(SessionId id, InodeId ino) {
   auto found = told_.find(ino.value);
   if (found == told_.end()) return false;

@@ -70,6 +70,7 @@ class Watches final {
 
   bool mayKeep(SessionId id, InodeId ino);
   // What it is being told of the inode. True: it is watched from now on.
+  bool watchedBy(SessionId id, InodeId ino);
   bool watchedByOther(SessionId id, InodeId ino);
   uint64_t count(SessionId id);
   uint64_t lastDrop(SessionId id);

@@ -1,0 +1,67 @@
+#pragma once
+// Fetches the listings of directories before a program that walks a tree asks for them, many in one RPC (M13). Below a leased directory
+// they bring their leases (D6). They go into the MetadataCache by its usual rules, and programs get them only from there.
+//
+// Thread: the loop's. Owner: Client. Amounts are items: entries, and one for each directory.
+// Invariants:
+//   1. What is fetched and not used is at most half of what programs have listed and the cache did not have before.
+//   2. One RPC is in flight at a time. It waits for no other mount and no queued command, so a program may wait for it.
+
+#include "common/async/task.h"
+#include "common/async/waiting.h"
+#include "fuse-client/meta/directory_leases.h"
+#include "fuse-client/meta/prefetch_budget.h"
+#include "fuse-client/meta/walk_order.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace dfs {
+
+class ListAhead {
+ public:
+  ListAhead(Session& session, MetadataCache& cache, OpLog& oplog, DirectoryLeases& leases,
+            kj::TaskSet& tasks);
+  KJ_DISALLOW_COPY(ListAhead);
+
+  void listingBegins(InodeId directory);  // a program's
+  void pageListed(InodeId directory, bool fromCache);
+
+  bool isFetching(InodeId directory) const;
+  Task<void> fetched(InodeId directory);  // the reply has come; it may lack the directory
+
+ private:
+  using Place = WalkOrder::Place;
+  using Results = schema::Session::ListTreesResults;
+
+  size_t nodesMax() const;
+  uint32_t itemsPerCallMax() const;
+  uint32_t levelsBelow(Place place) const;
+  void addSubdirectories(Place place);  // as far as the cache has them
+  bool isWanted(Place place);
+  std::vector<InodeId> choose(uint32_t room);
+  void fetchMore();
+  Task<void> fetch(uint32_t room);
+  void keep(Results::Reader answer, DirectoryLeases::Question& question);
+
+  Session& session_;
+  MetadataCache& cache_;
+  OpLog& oplog_;
+  DirectoryLeases& leases_;
+  kj::TaskSet& tasks_;
+
+  WalkOrder order_;
+  PrefetchBudget budget_;
+  uint64_t lastListingMs_ = 0;
+  uint32_t descents_ = 0;
+  uint32_t deepest_ = 0;
+  bool staysShallow_ = false;  // it has passed over the directories below deepest_
+  uint32_t restsFor_ = 0;      // listings, because enough is ready
+  std::vector<InodeId> fetching_;
+  Signal replied_;
+  std::optional<uint64_t> failedOn_;  // the connection, as to an older name server
+};
+
+}  // namespace dfs

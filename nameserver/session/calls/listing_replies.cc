@@ -1,0 +1,128 @@
+#include "nameserver/session/calls/listing_replies.h"
+
+#include "common/base/limits.h"
+#include "nameserver/session/calls/inline_contents.h"
+
+#include <algorithm>
+#include <set>
+
+namespace dfs {
+
+Errno ListingReplies::putPage(SessionId id, Rpc::ReaddirParams::Reader params,
+                              Rpc::ReaddirResults::Builder to) {
+  InodeId ino(params.getIno());
+  auto max = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
+  if (max == 0) max = kDirEntriesPerAnswerMax;
+  auto directory = queries_.getattr(ino);
+  auto entries = queries_.readdir(ino, params.getCookie(), max);
+  if (!entries.ok() || !directory.ok()) return entries.err();
+  to.setAtEnd(entries->size() < max);
+  to.setParent(directory->parent.value);
+  caches_.allowNames(id, ino, to.initKeep());
+  bool attrs = params.getAttrs() && (to.getAtEnd() || !params.getAttrsOnlyAtEnd());
+  putEntries(id, *entries, attrs, params.getOwn() && leases_.holder(ino) == id, to);
+  return Errno::OK;
+}
+
+Errno ListingReplies::putTrees(SessionId id, Rpc::ListTreesParams::Reader params,
+                               Rpc::ListTreesResults::Builder to) {
+  size_t room = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
+  auto trees = params.getTrees();
+  if (trees.size() > room) return Errno::INVAL;
+  std::vector<Unlisted> stack;
+  for (auto i = trees.size(); i-- > 0;)
+    stack.push_back({InodeId(trees[i].getIno()), trees[i].getLevels(), false});
+
+  auto confinement = grants_.confinementOf(id);
+  bool own = params.getOwn() && !confinement;
+  std::set<InodeId> seen;
+  std::vector<Directory> chosen;
+  while (!stack.empty() && room > 0) {
+    auto next = stack.back();
+    stack.pop_back();
+    if (!seen.insert(next.ino).second) continue;
+    auto directory = readExpected(id, next.ino, kDirEntriesPerAnswerMax, confinement);
+    if (directory.entries.size() >= room) {
+      to.setNext(next.ino.value);
+      to.setNextEntries(directory.entries.size());
+      break;
+    }
+    room -= directory.entries.size() + 1;
+    bool offers = next.mayBeOffered || (own && leases_.holder(next.ino) == id);
+    if (next.levels > 0) pushSubdirectories(id, directory, next.levels - 1, offers, stack);
+    chosen.push_back(kj::mv(directory));
+  }
+
+  auto listings = to.initListings(chosen.size());
+  for (unsigned i = 0; i < listings.size(); ++i) putWhole(id, chosen[i], own, listings[i]);
+  return Errno::OK;
+}
+
+ListingReplies::Directory ListingReplies::readExpected(SessionId id, InodeId ino,
+                                                       uint32_t entriesMax,
+                                                       std::optional<Confinement>& confinement) {
+  bool isBusy =
+      leases_.holder(ino) != id && (leases_.heldByOther(ino, id) || leases_.isContended(ino));
+  if (isBusy || (confinement && confinement->list(ino) != Errno::OK)) return {ino};
+  auto attr = queries_.getattr(ino);
+  if (!attr.ok() || queries_.isClosedTo(ino, id)) return {ino};
+  auto entries = queries_.readdir(ino, 0, entriesMax);
+  if (!entries.ok()) return {ino};
+  Directory directory{ino, attr->parent, kj::mv(*entries)};
+  // One that has filled entriesMax keeps its count, which shows that it may have more.
+  if (confinement && directory.entries.size() < entriesMax) {
+    auto& tree = confinement->tree();
+    if (ino == tree.top()) directory.parent = ino;
+    std::erase_if(directory.entries, [&tree, ino](const DirEntry& entry) {
+      return tree.hides(ino, meta::bytesOf(entry.name));
+    });
+  }
+  return directory;
+}
+
+void ListingReplies::pushSubdirectories(SessionId id, const Directory& directory, uint32_t levels,
+                                        bool offers, std::vector<Unlisted>& stack) {
+  for (auto i = directory.entries.size(); i-- > 0;) {
+    const auto& entry = directory.entries[i];
+    if (entry.kind != schema::Kind::DIRECTORY) continue;
+    // The client may have the listing of one that it knows already, and otherwise asks for it.
+    bool isNew =
+        !caches_.watches().watchedBy(id, entry.ino) || (offers && leases_.holder(entry.ino) != id);
+    if (isNew) stack.push_back({entry.ino, levels, offers});
+  }
+}
+
+void ListingReplies::putWhole(SessionId id, const Directory& directory, bool own,
+                              Rpc::ReaddirResults::Builder to) {
+  to.setIno(directory.ino.value);
+  if (!directory.parent) return;
+  caches_.allowNames(id, directory.ino, to.initKeep());
+  if (!to.getKeep().getName()) return;
+  to.setAtEnd(true);
+  to.setParent(directory.parent.value);
+  putEntries(id, directory.entries, true, own && leases_.holder(directory.ino) == id, to);
+}
+
+void ListingReplies::putEntries(SessionId id, const std::vector<DirEntry>& entries, bool attrs,
+                                bool offers, Rpc::ReaddirResults::Builder to) {
+  to.setView(queries_.viewVersion());
+  auto list = to.initEntries(entries.size());
+  for (unsigned i = 0; i < list.size(); ++i) {
+    const auto& entry = entries[i];
+    auto reply = list[i];
+    reply.setName(meta::bytesOf(entry.name));
+    reply.setIno(entry.ino.value);
+    reply.setKind(entry.kind);
+    reply.setCookie(entry.cookie);
+    if (!attrs || leases_.heldByOther(entry.ino, id)) continue;  // G10
+    auto attr = queries_.getattr(entry.ino);
+    if (!attr.ok()) continue;
+    grants_.describe(*attr, reply.initAttr());
+    reply.setKeepAttr(caches_.allowAttributes(id, *attr));
+    if (reply.getKeepAttr()) addBlockMapIfSmall(queries_, *attr, reply);
+    addTargetIfShort(queries_, *attr, reply);
+    if (offers) reply.setGrant(grants_.offer(id, *attr, reply.getAttr()));
+  }
+}
+
+}  // namespace dfs

@@ -1,0 +1,59 @@
+#pragma once
+// Builds the listings in replies: the page that a client asks for, and whole directories that it only expects to need (M13).
+// Nothing here waits, or recalls a lease.
+//
+// Thread: the loop's. Owner: MetadataReads.
+// Invariants, for directories that are only expected:
+//   1. A restricted session gets none that readdir would refuse it with attributes, and no hidden name.
+//   2. None is listed that another session holds, that is being changed, or whose lease was recalled lately.
+//   3. One call reads at most 2 * kDirEntriesPerAnswerMax entries, and returns at most half as many.
+
+#include "nameserver/session/calls/lease_grants.h"
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace dfs {
+
+class ListingReplies {
+ public:
+  using Rpc = schema::Session;
+
+  ListingReplies(Queries& queries, LeaseTable& leases, ClientCaches& caches, LeaseGrants& grants)
+      : queries_(queries), leases_(leases), caches_(caches), grants_(grants) {}
+  KJ_DISALLOW_COPY(ListingReplies);
+
+  Errno putPage(SessionId id, Rpc::ReaddirParams::Reader params, Rpc::ReaddirResults::Builder to);
+  // REQUIRES: no other session holds the directory, and this one may read it.
+  Errno putTrees(SessionId id, Rpc::ListTreesParams::Reader params,
+                 Rpc::ListTreesResults::Builder to);
+
+ private:
+  struct Directory {
+    InodeId ino;
+    InodeId parent = {};  // 0: it is passed over
+    std::vector<DirEntry> entries = {};
+  };
+  struct Unlisted {
+    InodeId ino;
+    uint32_t levels;
+    bool mayBeOffered;  // its lease, with its parent's listing
+  };
+
+  Directory readExpected(SessionId id, InodeId ino, uint32_t entriesMax,
+                         std::optional<Confinement>& confinement);
+  void pushSubdirectories(SessionId id, const Directory& directory, uint32_t levels, bool offers,
+                          std::vector<Unlisted>& stack);
+  void putWhole(SessionId id, const Directory& directory, bool own,
+                Rpc::ReaddirResults::Builder to);
+  void putEntries(SessionId id, const std::vector<DirEntry>& entries, bool attrs, bool offers,
+                  Rpc::ReaddirResults::Builder to);
+
+  Queries& queries_;
+  LeaseTable& leases_;
+  ClientCaches& caches_;
+  LeaseGrants& grants_;
+};
+
+}  // namespace dfs
