@@ -167,13 +167,8 @@ void DirectoryLeases::releaseIdleFiles(InodeId from, InodeId to) {
 
 void DirectoryLeases::removed(InodeId ino) {
   auto one = find(ino);
-  if (one == nullptr || one->leaving) return;
-  std::vector<Lease> leaving;
-  leave(ino, leaving);
-  leaving.erase(leaving.begin());
-  all_.erase(ino);
-  if (!leaving.empty())
-    tasks_.add(giveBack(kj::mv(leaving)));  // files that have another directory now
+  // A directory's files are usually reported next. Those that have another name go back when idle.
+  if (one != nullptr && !one->leaving) all_.erase(ino);
 }
 
 void DirectoryLeases::setattrQueued(InodeId ino) {

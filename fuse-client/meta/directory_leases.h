@@ -93,6 +93,7 @@ class DirectoryLeases {
                      uint32_t entriesMax = kDirEntriesPerAnswerMax, bool attrs = true,
                      bool attrsOnlyAtEnd = false);
   // Fetches a part of a listing, caches it, and takes the leases that come with it.
+  Task<void> list(InodeId directory);  // the next few pages, for their leases. REQUIRES: it is held
 
  private:
   struct Lease {
@@ -125,7 +126,6 @@ class DirectoryLeases {
   One* find(InodeId ino);
   void leave(InodeId ino, std::vector<Lease>& leaving);
   Task<void> giveBack(std::vector<Lease> leaving);
-  Task<void> list(InodeId directory);
   Task<void> fetchAcl(InodeId directory);
   Task<void> tidy();
 

@@ -39,7 +39,25 @@ uint32_t ListAhead::itemsPerCallMax() const {
 
 // --- following the program ---
 
-void ListAhead::listingBegins(InodeId directory) {
+kj::Maybe<kj::Promise<void>> ListAhead::listingBegins(InodeId directory) {
+  follow(directory);
+  auto place = order_.current();
+  if (place->depth == 0 || descents_ < kDescentsMin) return nullptr;
+  if (leases_.lacksEntryLeases(place->parent))
+    return kj::Promise<void>(leaseAndFetch(place->parent, directory));
+  if (restsFor_ == 0 || isWanted(place)) fetchMore();
+  if (!isFetching(directory)) return nullptr;
+  return kj::Promise<void>(fetched(directory));
+}
+
+Task<void> ListAhead::leaseAndFetch(InodeId parent, InodeId directory) {
+  // The walk has changed the parent since it listed it, and will probably change the rest too.
+  co_await leases_.list(parent);
+  fetchMore();
+  co_await fetched(directory);
+}
+
+void ListAhead::follow(InodeId directory) {
   auto nowMs = session_.clock().bootMs();
   if (nowMs - std::exchange(lastListingMs_, nowMs) > kWalkEndsMs) {
     order_.leave();
@@ -61,7 +79,6 @@ void ListAhead::listingBegins(InodeId directory) {
   if (place->depth == 0) return;
   descents_ = std::min(descents_ + 1, kDescentsMin);
   if (restsFor_ > 0) --restsFor_;
-  if (restsFor_ == 0 || isWanted(place)) fetchMore();
 }
 
 void ListAhead::pageListed(InodeId directory, bool fromCache) {
@@ -89,7 +106,7 @@ void ListAhead::addSubdirectories(Place place) {
     for (const auto& entry : listing->entries) {
       if (entry.kind != schema::Kind::DIRECTORY) continue;
       place->hasSubdirectories = true;
-      order_.add(before, entry.ino, place->depth + 1, nodesMax());
+      order_.add(before, entry.ino, place, nodesMax());
     }
     place->entries += listing->entries.size();
     place->knownTo = listing->entries.back().cookie;

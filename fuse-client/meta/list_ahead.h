@@ -26,7 +26,8 @@ class ListAhead {
             kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(ListAhead);
 
-  void listingBegins(InodeId directory);  // a program's
+  kj::Maybe<kj::Promise<void>> listingBegins(InodeId directory);
+  // A program's. It should wait for the promise, if any, before it looks into the cache.
   void pageListed(InodeId directory, bool fromCache);
 
   bool isFetching(InodeId directory) const;
@@ -38,6 +39,8 @@ class ListAhead {
 
   size_t nodesMax() const;
   uint32_t itemsPerCallMax() const;
+  void follow(InodeId directory);
+  Task<void> leaseAndFetch(InodeId parent, InodeId directory);
   uint32_t levelsBelow(Place place) const;
   void addSubdirectories(Place place);  // as far as the cache has them
   bool isWanted(Place place);

@@ -45,11 +45,20 @@ kj::Promise<Applied> Mutations::apply(Fill fill, kj::Maybe<uint64_t> onlyEra) {
 
 kj::Promise<Applied> Mutations::sendAfterAccesses(kj::Own<capnp::MallocMessageBuilder> message,
                                                   kj::Maybe<uint64_t> onlyEra) {
+  auto command = message->getRoot<schema::Command>();
   // An access time that was shown would be dropped if it came after the change.
-  KJ_IF_MAYBE(sent, leases_.accessesSent(message->getRoot<schema::Command>())) {
-    return sent->then([this, message = kj::mv(message), onlyEra]() mutable {
-      return send(kj::mv(message), onlyEra);
-    });
+  auto wait = leases_.accessesSent(command);
+  // That update in flight, or a full queue, may be all that keeps a removal from being predicted.
+  bool retries = command.getDo().isUnlink();
+  if (wait == nullptr && retries && oplog_.isFull()) wait = oplog_.caughtUp();
+  KJ_IF_MAYBE(over, wait) {
+    return over->then(
+        [this, message = kj::mv(message), era = session_.era(), onlyEra, retries]() mutable {
+          if (retries && era == session_.era() && onlyEra.orDefault(era) == era) {
+            KJ_IF_MAYBE(answer, answerLocally(message)) return kj::mv(*answer);
+          }
+          return send(kj::mv(message), onlyEra);
+        });
   }
   return send(kj::mv(message), onlyEra);
 }

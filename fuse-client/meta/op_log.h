@@ -27,6 +27,7 @@ class OpLog {
   KJ_DISALLOW_COPY(OpLog);
 
   bool hasRoom() const;
+  bool isFull() const { return queue_.size() >= kOrderedMax; }
   void append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted,
               const schema::Attr::Reader* source = nullptr);
   // Passes the predicted outcome to MetadataCache::insertPredicted(). REQUIRES: hasRoom().

@@ -21,9 +21,9 @@ WalkOrder::Place WalkOrder::endOfSubtree(Place place) {
   return place;
 }
 
-void WalkOrder::add(Place before, InodeId ino, uint32_t depth, size_t nodesMax) {
+void WalkOrder::add(Place before, InodeId ino, Place parent, size_t nodesMax) {
   if (nodes_.size() >= nodesMax || places_.contains(ino.value)) return;
-  places_.emplace(ino.value, nodes_.insert(before, Node{ino, depth}));
+  places_.emplace(ino.value, nodes_.insert(before, Node{ino, parent->ino, parent->depth + 1}));
 }
 
 WalkOrder::Place WalkOrder::erase(Place place) {
@@ -49,7 +49,7 @@ WalkOrder::Place WalkOrder::enter(InodeId ino, size_t nodesMax) {
 }
 
 void WalkOrder::restart(Place top) {
-  *top = Node{top->ino, top->depth};
+  *top = Node{top->ino, top->parent, top->depth};
   auto last = endOfSubtree(top);
   for (auto place = std::next(top); place != last;) {
     // What was fetched in vain is remembered. Else a program that polls would keep watching another mount's directories.

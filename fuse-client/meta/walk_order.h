@@ -22,6 +22,7 @@ class WalkOrder {
  public:
   struct Node {
     InodeId ino;
+    InodeId parent = {};
     uint32_t depth = 0;
     bool isVisited = false;  // a program has listed it
     bool isFetched = false;  // ahead, or the name server has passed it over
@@ -48,7 +49,7 @@ class WalkOrder {
   // Makes it current. If it was listed before the current one, a new walk begins there.
   void leave() { current_ = nodes_.end(); }
   Place endOfSubtree(Place place);
-  void add(Place before, InodeId ino, uint32_t depth, size_t nodesMax);  // unless it is known
+  void add(Place before, InodeId ino, Place parent, size_t nodesMax);  // unless it is known
 
  private:
   Place erase(Place place);

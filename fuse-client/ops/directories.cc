@@ -48,7 +48,6 @@ kj::Promise<Outcome<std::vector<Listing>>> Directories::read(InodeId ino, uint64
   if (cookie == 0) {
     accesses_.accessed(ino);
     attributesAskedTo_.erase(ino);
-    listAhead_.listingBegins(ino);
   }
   kj::Promise<Result> work = readPage(ino, cookie, entriesMax, attrs);
   return work.then([this](Result&& list) {
@@ -110,7 +109,10 @@ uint32_t Directories::entriesToFetch(InodeId ino, uint64_t from, uint32_t wanted
 
 Task<Outcome<std::vector<Listing>>> Directories::readPage(InodeId ino, uint64_t cookie,
                                                           uint32_t entriesMax, bool attrs) {
-  if (cookie == 0 && listAhead_.isFetching(ino)) co_await listAhead_.fetched(ino);
+  if (cookie == 0) {
+    auto fetching = listAhead_.listingBegins(ino);
+    KJ_IF_MAYBE(fetched, fetching) co_await kj::mv(*fetched);
+  }
   if (accesses_.pending(ino)) {
     // The kernel asks for the time of access after this answer, but may take an earlier one about the directory later.
     kernel_.directoryTimeouts().end(ino);

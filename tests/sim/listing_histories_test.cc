@@ -92,6 +92,24 @@ struct TreeWalks : History {
     }
     co_return count;
   }
+  Task<bool> removeAll(uint32_t i, InodeId directory, bool filesFirst) {
+    // As rm -rf does, with a kernel that forgets what is removed.
+    co_await world.time.timer.afterDelay(5 * kj::MILLISECONDS);
+    auto entries = co_await list(i, directory);
+    std::stable_partition(entries.begin(), entries.end(), [filesFirst](auto& entry) {
+      return (entry.kind == schema::Kind::FILE) == filesFirst;
+    });
+    for (auto& entry : entries) {
+      bool isDirectory = entry.kind == schema::Kind::DIRECTORY;
+      if (isDirectory) co_await removeAll(i, entry.ino, filesFirst);
+      auto removing = isDirectory ? vfs(i).rmdir(directory, entry.name, {})
+                                  : vfs(i).unlink(directory, entry.name, {});
+      auto err = co_await kj::mv(removing);
+      EXPECT_EQ(err, Errno::OK);
+      if (entry.attr != nullptr) vfs(i).forget(entry.ino, 1);
+    }
+    co_return true;
+  }
   template <typename Work> uint64_t callsFor(uint32_t i, Work work) {
     auto before = nameCalls(i);
     work();
@@ -374,6 +392,20 @@ TEST(ListingHistories, M13WalksAmidChangesAndFailoversSeeNothingStale) {
     listedAhead += oracle.listedAhead();
   }
   EXPECT_GT(listedAhead, 80U);
+}
+
+TEST(ListingHistories, D6RemovingATreeCostsLessThanAnRpcForEachDirectory) {
+  for (bool filesFirst : {true, false}) {
+    TreeWalks c(3);
+    c.makeTree(5, 3, 2);  // 156 directories
+    auto calls = c.callsFor(1, [&]() {
+      c.get<bool>(c.removeAll(1, c.home, filesFirst));
+      c.pass(3'000);  // until the name server has asked about what was removed
+    });
+    EXPECT_LE(calls, 100U) << filesFirst;
+    EXPECT_EQ(c.statistics(1)["name"]["contradicted"], 0);
+    EXPECT_TRUE(c.listed(0, c.home).empty());
+  }
 }
 
 }  // namespace
