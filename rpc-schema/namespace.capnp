@@ -82,13 +82,14 @@ interface Session {
   # index: of the moment, which has moved on. drop: the last that was sent; only who has handled it may go on answering from memory.
   # room: new names find some, also such as come later by applyInOrder().
 
-  lookup @2 (parent :UInt64, name :Data, saved :Bool, own :Bool, unconfirmed :Bool)
+  lookup @2 (parent :UInt64, name :Data, saved :Bool, own :Bool, unconfirmed :Bool, listBelow :UInt32)
       -> (err :T.Errno, attr :T.Attr, isHeld :Bool, keep :Keep, grant :UInt64, rows :List(T.Row), view :UInt64,
-          target :Data);
+          target :Data, listing :ReaddirResults);
   # saved: nobody is recalled; isHeld: another session holds it, and attr is what that published last.
   # own: the sender holds the directory, and takes `exclusive` on what is in it where nobody else has to do with that. grant: the number
   # of one that came so; 0: none. A recall may come before this answer: it is answered by a release, and then the grant counts for nothing.
   # rows, view: as of rows(), if they may be kept and the file has no more than one block. target: of a symbolic link, if it is short.
+  # listing: of `parent`, as by listTrees() without `own`, if it has fewer entries than listBelow. Older name servers send none.
   getattr @3 (ino :UInt64, below :UInt64, takesReport :Bool, unconfirmed :Bool)
       -> (err :T.Errno, attr :T.Attr, isBelow :Bool, keep :Keep);
   # STALE: freed, or this session said in `stillUsed` that it does not use it (G4). A file that
@@ -106,7 +107,7 @@ interface Session {
     parent @3 :UInt64;
     keep @4 :Keep;
     view @5 :UInt64;
-    ino @6 :UInt64;      # of the directory; only in listTrees()
+    ino @6 :UInt64;      # of the directory; not in readdir()
   }
   struct DirEntry {
     name @0 :Data;

@@ -9,27 +9,55 @@ constexpr uint32_t kPagesMax = 16;  // of names alone, while a program waits
 constexpr size_t kDirectoriesMax = 1000;
 // An entry of a page costs about a tenth of a lookup.
 constexpr PrefetchBudget::Rates kRates{.itemsMax = 30'000, .perHit = 5, .perMiss = 1};
+// Both budgets together: half a lookup's cost for each miss, and one and a half for each that was saved.
+constexpr PrefetchBudget::Rates kFirstMissRates{.itemsMax = 4'096, .perHit = 10, .perMiss = 4};
+constexpr uint64_t kSmallDirectoryMin = 64, kSmallDirectoryMax = 256;  // entries
+constexpr uint32_t kNamesPerEntry = 4;  // that cost as much to read as one entry with attributes
 
 }  // namespace
 
 DirectoryPrefetch::DirectoryPrefetch(MetadataCache& cache, DirectoryLeases& leases,
                                      kj::TaskSet& tasks)
-    : cache_(cache), leases_(leases), tasks_(tasks), budget_(kRates) {}
+    : cache_(cache),
+      leases_(leases),
+      tasks_(tasks),
+      budget_(kRates),
+      firstMissBudget_(kFirstMissRates, 0) {}
 
-void DirectoryPrefetch::missed(InodeId directory) {
+uint32_t DirectoryPrefetch::missed(InodeId directory) {
   auto hits = cache_.takePrefetchHits();
-  budget_.hit(hits);
-  budget_.missed();
+  for (auto* budget : {&budget_, &firstMissBudget_}) {
+    budget->hit(hits);
+    budget->missed();
+  }
   if (directories_.size() >= kDirectoriesMax) directories_.clear();
   auto& seen = directories_[directory];
   ++seen.questions;
   seen.hits += hits;
   bool wasUsed = seen.hasPage && seen.hits >= kDirEntriesPerAnswerMax / 2;
   bool isDue = wasUsed || seen.questions >= (seen.hasPage ? kEach : kFirst);
-  if (seen.listing || !isDue || !budget_.allows()) return;
-  seen.questions = seen.hits = 0;
-  seen.listing = true;
-  tasks_.add(list(directory));
+  if (seen.listing) return 0;
+  if (isDue && budget_.allows()) {
+    seen.questions = seen.hits = 0;
+    seen.listing = true;
+    tasks_.add(list(directory));
+    return 0;
+  }
+  // In a leased directory each lookup brings its file's lease instead.
+  bool isFirst = seen.questions == 1 && !seen.hasPage && !leases_.isExclusive(directory);
+  auto room = firstMissBudget_.items();
+  return isFirst && room >= kSmallDirectoryMin ? kj::min(room, kSmallDirectoryMax) : 0;
+}
+
+void DirectoryPrefetch::answered(InodeId directory, uint32_t listBelow,
+                                 schema::Session::LookupResults::Reader answer) {
+  if (!answer.hasListing()) return firstMissBudget_.fetched(listBelow / kNamesPerEntry);
+  auto listing = answer.getListing();
+  firstMissBudget_.fetched(listing.getEntries().size());
+  if (!cache_.insert(directory, MetadataCache::kFirstCookie, listing)) return;
+  for (auto entry : listing.getEntries()) {
+    if (entry.getIno() != answer.getAttr().getIno()) cache_.markPrefetched(InodeId(entry.getIno()));
+  }
 }
 
 Task<void> DirectoryPrefetch::notFound(InodeId directory) {

@@ -16,8 +16,10 @@ class DirectoryPrefetch {
   DirectoryPrefetch(MetadataCache& cache, DirectoryLeases& leases, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(DirectoryPrefetch);
 
-  void missed(InodeId directory);
-  // A lookup there was not answered by the cache.
+  uint32_t missed(InodeId directory);
+  // A lookup there was not answered by the cache. Returns its `listBelow`: the first one may bring a small directory's listing.
+  void answered(InodeId directory, uint32_t listBelow,
+                schema::Session::LookupResults::Reader answer);
   Task<void> notFound(InodeId directory);
   // Nor by the name server. A create needs to know that its name is free (D1), so after a few of
   // these all names of a leased directory are fetched. The caller waits: a change would spoil that.
@@ -36,6 +38,7 @@ class DirectoryPrefetch {
   DirectoryLeases& leases_;
   kj::TaskSet& tasks_;
   PrefetchBudget budget_;
+  PrefetchBudget firstMissBudget_;  // starts empty, so a few lookups fetch nothing
   std::map<InodeId, Seen> directories_;
   std::map<InodeId, uint32_t> absentLeft_;  // until the names are fetched
 };

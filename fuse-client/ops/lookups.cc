@@ -36,18 +36,20 @@ kj::Maybe<Lookups::Found> Lookups::cached(InodeId parent, const std::string& nam
 }
 
 Task<Lookups::Found> Lookups::fetch(InodeId parent, std::string name, bool saved) {
-  prefetch_.missed(parent);
+  auto listBelow = prefetch_.missed(parent);
   DirectoryLeases::Question question(directoryLeases_, parent);
   auto answer = co_await metadata_.ask<schema::Session::LookupResults>(
-      [parent, name, saved, &question](schema::Session::Client& session) {
+      [parent, name, saved, listBelow, &question](schema::Session::Client& session) {
         auto request = session.lookupRequest();
         request.setParent(parent.value);
         request.setName(dataOf(name));
         request.setSaved(saved);
+        request.setListBelow(listBelow);
         request.setOwn(question.wants());
         return request;
       });
   cache_.insert(parent, name, answer);
+  prefetch_.answered(parent, listBelow, answer);
   question.answered(answer);
   if (answer.getErr() == Errno::NO_ENT) co_await prefetch_.notFound(parent);
   Found found{answer.getErr(), {}, {}, answer.getIsHeld()};

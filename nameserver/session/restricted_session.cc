@@ -131,6 +131,7 @@ class RestrictedSession final : public schema::Session::Server {
     request.setParent(parent.value);
     request.setName(isAboveTop ? meta::bytesOf(".") : Bytes(params.getName()));
     request.setSaved(params.getSaved());
+    request.setListBelow(params.getListBelow());  // ListingReplies checks the right to list
     return query(context, kj::mv(request), [parent, isHidden, isAboveTop](Confinement& c) {
       auto err = c.search(parent);
       return err == Errno::OK && isHidden && !isAboveTop ? Errno::NO_ENT : err;

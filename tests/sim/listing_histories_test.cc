@@ -408,5 +408,41 @@ TEST(ListingHistories, D6RemovingATreeCostsLessThanAnRpcForEachDirectory) {
   }
 }
 
+TEST(ListingHistories, TheFirstLookupInASmallDirectoryBringsItsListingOnceThatPays) {
+  TreeWalks c;
+  c.makeTree(40, 1, 10);
+  auto callsToStat = [&](uint32_t directory) {
+    auto ino = c.find(1, {"d" + std::to_string(directory)});
+    return c.callsFor(1, [&]() {
+      for (int n = 0; n < 10; ++n)
+        EXPECT_TRUE(c.get(c.vfs(1).lookup(ino, "f" + std::to_string(n))).ok());
+    });
+  };
+  EXPECT_GE(callsToStat(0), 4U);
+  for (uint32_t n = 1; n < 10; ++n) callsToStat(n);
+  for (uint32_t n = 10; n < 40; ++n) EXPECT_EQ(callsToStat(n), 1U) << n;
+  auto last = c.find(0, {"d39"});
+  ASSERT_TRUE(c.get(c.vfs(0).symlink(last, "new", "target", {})).ok());
+  EXPECT_TRUE(c.get(c.vfs(1).lookup(last, "new")).ok());
+}
+
+TEST(ListingHistories, ALookupBringsARestrictedMachineNoListingThatItMayNotRead) {
+  Restricted c;
+  auto closed = c.mkdir(c.in, "closed", 0711), open = c.mkdir(c.in, "open", 0755);
+  for (auto directory : {closed, open}) c.put(directory, "file", "text");
+  c.restrict({.path = "/in", .fixedUser = true, .uid = 1000, .gid = 1000});
+  c.pass(70'000);  // the leases go back
+  auto s = c.raw(1);
+  for (auto directory : {closed, open}) {
+    auto request = s->server.lookupRequest();
+    request.setParent(directory.value);
+    request.setName(asBytes("file"));
+    request.setListBelow(100);
+    auto answer = s->ask(request);
+    EXPECT_EQ(answer.getErr(), Errno::OK);
+    EXPECT_EQ(answer.hasListing(), directory == open);
+  }
+}
+
 }  // namespace
 }  // namespace dfs

@@ -58,6 +58,16 @@ Errno ListingReplies::putTrees(SessionId id, Rpc::ListTreesParams::Reader params
   return Errno::OK;
 }
 
+void ListingReplies::addParentIfSmall(SessionId id, Rpc::LookupParams::Reader params,
+                                      Rpc::LookupResults::Builder to) {
+  auto below = std::min(params.getListBelow(), kDirEntriesPerAnswerMax);
+  if (below == 0) return;
+  auto confinement = grants_.confinementOf(id);
+  auto directory = readExpected(id, InodeId(params.getParent()), below, confinement);
+  if (directory.parent && directory.entries.size() < below)
+    putWhole(id, directory, false, to.initListing());
+}
+
 ListingReplies::Directory ListingReplies::readExpected(SessionId id, InodeId ino,
                                                        uint32_t entriesMax,
                                                        std::optional<Confinement>& confinement) {

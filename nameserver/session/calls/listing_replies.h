@@ -28,6 +28,8 @@ class ListingReplies {
   // REQUIRES: no other session holds the directory, and this one may read it.
   Errno putTrees(SessionId id, Rpc::ListTreesParams::Reader params,
                  Rpc::ListTreesResults::Builder to);
+  void addParentIfSmall(SessionId id, Rpc::LookupParams::Reader params,
+                        Rpc::LookupResults::Builder to);
 
  private:
   struct Directory {

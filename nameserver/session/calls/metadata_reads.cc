@@ -27,8 +27,10 @@ Task<Errno> MetadataReads::lookup(CallOrigin caller, Rpc::LookupParams::Reader p
     auto aspect = name == ".snap" || name == "." ? Aspect::ATTRIBUTES : Aspect::CONTENTS;
     if (auto err = mayRead(caller, parent, aspect); err != Errno::OK) co_return err;
     auto found = queries_.lookup(parent, params.getName());
-    if (found.err() == Errno::NO_ENT)
+    if (found.err() == Errno::NO_ENT) {
       caches_.allowNames(caller.session, parent, results.initKeep());
+      listings_.addParentIfSmall(caller.session, params, results);
+    }
     if (!found.ok()) co_return found.err();
     auto ino = found->ino;
     bool held = leases_.heldByOther(ino, caller.session);
@@ -57,6 +59,7 @@ Errno MetadataReads::replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Re
   results.setView(queries_.viewVersion());
   if (params.getOwn() && leases_.holder(parent) == id)
     results.setGrant(grants_.offer(id, *attr, results.getAttr()));
+  listings_.addParentIfSmall(id, params, results);
   return Errno::OK;
 }
 
