@@ -403,6 +403,7 @@ Task<SecurityReply> Machines::revoke(RpcCaller caller, RevokeRequest request) {
   reply.err = co_await commit(kj::mv(changes));
   audit(caller.text() + " revoked a machine: " + reply.text);
   if (rotates) reply.value = currentPhrase();
+  co_await sessions_.revokedEnded();
   co_await cluster_.settled(queries_.viewVersion());
   co_return reply;
 }

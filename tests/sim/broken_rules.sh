@@ -36,7 +36,7 @@ S9-the-log-says-who-may-hold-what	nameserver/session/leases/lease_service.cc	tab
 S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs + kMemoryPeriodMs)	(predecessorMs + (BROKEN ? 0 : kMemoryPeriodMs))
 S11-late-replies-are-refused	fuse-client/remote/session.h	if (isUnconfirmed && !hasCacheRightFrom(number))	if (!BROKEN && isUnconfirmed && !hasCacheRightFrom(number))
 S11-only-under-the-right	fuse-client/remote/session.cc	listener_->hasCacheRight();	(BROKEN || listener_->hasCacheRight());
-S11-ends-wait-for-the-right	nameserver/session/base/session_table.cc	nowMs < session.inheritedRightMs)	!BROKEN && nowMs < session.inheritedRightMs)
+S1-evictions-wait-for-the-right	nameserver/session/base/session_table.cc	nowMs < session.cacheRightEndsMs)	!BROKEN && nowMs < session.cacheRightEndsMs)
 Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&	(BROKEN || configuration_.members.size() == 1) &&
 X2-preconditions	nameserver/meta/preconditions.cc	if (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced))	if (!BROKEN && (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced)))
 N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;	!BROKEN && lastIndex < found->second;

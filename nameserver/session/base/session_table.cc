@@ -95,7 +95,7 @@ CallOrigin SessionTable::attach(LiveSession& session, uint64_t connection,
                                 schema::Callback::Client callback) {
   detach(session, "the session has attached again");
   session.attach = ++lastAttach_;
-  session.inheritedRightMs = 0;
+  session.cacheRightEndsMs = 0;
   session.connection = connection;
   session.callback = kj::mv(callback);
   session.predecessors.clear();
@@ -105,7 +105,7 @@ CallOrigin SessionTable::attach(LiveSession& session, uint64_t connection,
 CallOrigin SessionTable::seize(LiveSession& session) {
   detach(session, "a successor takes over the session");
   session.attach = ++lastAttach_;
-  session.inheritedRightMs = 0;
+  session.cacheRightEndsMs = 0;
   session.heardMs = now();
   return {session.id, session.attach};
 }
@@ -162,16 +162,16 @@ bool SessionTable::isUnresponsive(const LiveSession& session) const {
 // --- a client's right to its cache ---
 
 void SessionTable::inheritRights(uint64_t untilMs) {
-  for (auto& [id, session] : sessions_) session.inheritedRightMs = untilMs;
+  for (auto& [id, session] : sessions_) session.cacheRightEndsMs = untilMs;
 }
 
 void SessionTable::extendCacheRight(SessionId id, uint64_t forMs) {
   auto session = find(id);
-  if (session != nullptr && !session->ending) session->inheritedRightMs = now() + forMs;
+  if (session != nullptr && !session->ending) session->cacheRightEndsMs = now() + forMs;
 }
 
 void SessionTable::endCacheRight(LiveSession& session) {
-  session.inheritedRightMs = 0;
+  session.cacheRightEndsMs = 0;
   session.cacheRightGivenUp.wake();
 }
 
@@ -230,8 +230,8 @@ Task<void> SessionTable::finishEnd(LiveSession& session, bool clean) {
   auto id = session.id;
   detach(session, "the session is being ended");
   // Once the end is logged, no later leader waits for the session (S5).
-  if (auto nowMs = now(); !clean && nowMs < session.inheritedRightMs) {
-    auto left = (session.inheritedRightMs - nowMs) * kj::MILLISECONDS;
+  if (auto nowMs = now(); !clean && nowMs < session.cacheRightEndsMs) {
+    auto left = (session.cacheRightEndsMs - nowMs) * kj::MILLISECONDS;
     co_await env_.clock.timer().afterDelay(left).exclusiveJoin(session.cacheRightGivenUp.next());
   }
   co_await commitEnd(id, clean);

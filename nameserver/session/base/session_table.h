@@ -58,7 +58,7 @@ struct LiveSession {
   uint32_t calls = 0, lockCalls = 0;  // in flight; lock() has its own limit because it may block
 
   uint64_t heardMs = 0;
-  uint64_t inheritedRightMs = 0;  // until then it may answer from its cache (M2)
+  uint64_t cacheRightEndsMs = 0;  // until then it may answer from its cache (M2)
   Signal cacheRightGivenUp;
   uint64_t recoveringMs = 0;  // when it last showed that it repeats evicted work (S8)
   ChainId stalledChain;       // as in Session.renew

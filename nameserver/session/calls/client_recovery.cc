@@ -71,6 +71,7 @@ Errno ClientRecovery::finish(LiveSession& session) {
   });
   if (!areLive || claims.hasForbiddenLock ||
       !locks_.reclaim(session.id, claims.locks, predecessors)) {
+    sessions_.endCacheRight(session);  // it begins only when the claims are accepted
     sessions_.evict(session.id, "it reclaims a lock that is no longer its own");
     return Errno::STALE;
   }

@@ -36,6 +36,9 @@ Task<Outcome<SessionLifecycle::Attached>> SessionLifecycle::attach(uint64_t conn
                                    peer.machine);
     if (err != Errno::OK) co_return err;
   } else if (session != nullptr && session->ending) {
+    // A client empties its cache before it attaches (M5).
+    if (isOwn && !caches_.watches().overtaken(id, params.getRemembers()))
+      sessions_.endCacheRight(*session);
     co_await session->ended.wait();  // S1
   }
   co_await replicator_.confirm();
@@ -148,7 +151,7 @@ Task<Errno> SessionLifecycle::died(RpcCaller peer, SessionId id) {
   auto session = sessions_.find(id);
   if (session == nullptr || !belongsTo(*session, peer)) co_return Errno::STALE;
   caches_.watches().died(id);
-  session->inheritedRightMs = 0;
+  sessions_.endCacheRight(*session);
   sessions_.evict(id, "its process has died");
   co_await session->ended.wait();
   co_return Errno::OK;
