@@ -11,6 +11,7 @@ void fields(auto& io, Is<ClientMetadata> auto& s) {
   io("view", s.view);
   io("calls", s.calls);
   io("fromMemory", s.fromMemory);
+  io("listedAhead", s.listedAhead);
   io("ahead", s.ahead);
   io("contradicted", s.contradicted);
   io("mutationsInFlight", s.mutationsInFlight);

@@ -15,6 +15,7 @@ struct ClientMetadata {
   bool attached = true, leaseValid = false;
   uint64_t view = 0, calls = 0;
   uint64_t fromMemory = 0;    // requests answered from the cache
+  uint64_t listedAhead = 0;   // directories that were fetched before a program listed them
   uint64_t ahead = 0;         // changes acknowledged before the name server had them
   uint64_t contradicted = 0;  // those of them that it decided differently
   uint64_t mutationsInFlight = 0;

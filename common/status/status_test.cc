@@ -66,8 +66,8 @@ TEST(StatusJson, TheOtherDocumentsRoundTrip) {
     "uncommitted": 10, "bytesInMemory": 11})";
   EXPECT_EQ(toJson(parse<StoreDaemon>(store)), compact(store));
   auto mount = R"({"schema": 1, "requests": {"all": 3, "read": 2}, "client": {
-    "name": {"session": "1", "attached": false, "leaseValid": true, "view": 2, "calls": 3, "fromMemory": 4, "ahead": 5, "contradicted": 6,
-             "mutationsInFlight": 7, "trouble": "t"},
+    "name": {"session": "1", "attached": false, "leaseValid": true, "view": 2, "calls": 3, "fromMemory": 4, "listedAhead": 8, "ahead": 5,
+             "contradicted": 6, "mutationsInFlight": 7, "trouble": "t"},
     "stores": {"calls": 1, "bytesRead": 2, "bytesWritten": 3}, "waitsFor": "w", "files": 4, "dirtyFiles": 5, "handles": 6,
     "recoveries": 8, "recalled": [7]},
     "waiting": [{"request": "read", "thread": 1, "inode": 2, "ms": 3}]})";

@@ -160,7 +160,7 @@ void Client::setCallers(Callers& callers) {
 // --- the mount ---
 
 std::string Client::describe() {
-  return statisticsJson(session_, storage_, cache_, oplog_, writeBehind_, files_);
+  return statisticsJson(session_, storage_, cache_, listAhead_, oplog_, writeBehind_, files_);
 }
 
 kj::Promise<Outcome<FsStat>> Client::statfs(InodeId ino) {

@@ -5,8 +5,8 @@
 namespace dfs {
 
 std::string statisticsJson(Session& session, const StorageClient& storage,
-                           const MetadataCache& cache, const OpLog& oplog,
-                           const WriteBehind& writeBehind, FileTable& files) {
+                           const MetadataCache& cache, const ListAhead& listAhead,
+                           const OpLog& oplog, const WriteBehind& writeBehind, FileTable& files) {
   status::Client client;
   for (auto file : files.all()) {
     if (file->dirty() || file->recovering() || !file->io().idle()) ++client.dirtyFiles;
@@ -19,6 +19,7 @@ std::string statisticsJson(Session& session, const StorageClient& storage,
   metadata.view = session.view().version;
   metadata.calls = session.calls();
   metadata.fromMemory = cache.answers();
+  metadata.listedAhead = listAhead.hits();
   metadata.ahead = writeBehind.answers();
   metadata.contradicted = oplog.contradicted();
   metadata.mutationsInFlight = session.requestsInFlight();

@@ -4,13 +4,14 @@
 // Thread: the loop's.
 
 #include "fuse-client/file/file_table.h"
+#include "fuse-client/meta/list_ahead.h"
 #include "fuse-client/meta/write_behind.h"
 #include "fuse-client/remote/storage_client.h"
 
 namespace dfs {
 
 std::string statisticsJson(Session& session, const StorageClient& storage,
-                           const MetadataCache& cache, const OpLog& oplog,
-                           const WriteBehind& writeBehind, FileTable& files);
+                           const MetadataCache& cache, const ListAhead& listAhead,
+                           const OpLog& oplog, const WriteBehind& writeBehind, FileTable& files);
 
 }  // namespace dfs

@@ -93,6 +93,7 @@ void ListAhead::pageListed(InodeId directory, bool fromCache) {
   // What the cache had anyway earns nothing, unless a change there would have to list it again.
   bool isMiss = used > hits && (!fromCache || leases_.lacksEntryLeases(directory));
   budget_.hit(hits);
+  hits_ += hits != 0;
   if (!isMiss) return;
   budget_.missed(used - hits);
   fetchMore();

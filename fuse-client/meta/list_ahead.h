@@ -32,6 +32,7 @@ class ListAhead {
 
   bool isFetching(InodeId directory) const;
   Task<void> fetched(InodeId directory);  // the reply has come; it may lack the directory
+  uint64_t hits() const { return hits_; }  // directories that a program then listed from the cache
 
  private:
   using Place = WalkOrder::Place;
@@ -57,6 +58,7 @@ class ListAhead {
 
   WalkOrder order_;
   PrefetchBudget budget_;
+  uint64_t hits_ = 0;
   uint64_t lastListingMs_ = 0;
   uint32_t descents_ = 0;
   uint32_t deepest_ = 0;

@@ -201,6 +201,7 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE(lookup, Lookup, reads_)
   DFS_ROUTE(getattr, Getattr, reads_)
   DFS_ROUTE(readdir, Readdir, reads_)
+  DFS_ROUTE(listTrees, ListTrees, reads_)
   DFS_ROUTE(readlink, Readlink, reads_)
   DFS_ROUTE(getxattr, Getxattr, reads_)
   DFS_ROUTE(listxattr, Listxattr, reads_)

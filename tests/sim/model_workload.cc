@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
+
 namespace dfs {
 
 std::string ModelWorkload::text(const std::vector<std::string>& path) {
@@ -112,6 +114,8 @@ Task<void> ModelWorkload::step(uint32_t client) {
     co_await openOrCreate(client);
   } else if (kind < 88) {
     co_await onHandle(random_.below(handles_.size()));
+  } else if (kind < 89) {
+    co_await walkTree(client);
   } else if (kind < 94) {
     co_await compareDirectory(client, directory(), "amid");
   } else {
@@ -152,6 +156,21 @@ Task<void> ModelWorkload::compareDirectory(uint32_t client, std::vector<std::str
     std::string list;
     for (auto& [n, k] : names) list += " " + n;
     journal_.fail(what + " has" + list);
+  }
+}
+
+Task<void> ModelWorkload::walkTree(uint32_t client) {
+  constexpr size_t kDirectoriesMax = 24;
+  auto paths = model_.directories();
+  std::sort(paths.begin(), paths.end());  // depth first
+  auto first = paths.size() > kDirectoriesMax ? random_.below(paths.size() - kDirectoriesMax) : 0;
+  for (auto i = first; i < paths.size() && i < first + kDirectoriesMax && !journal_.failed(); ++i) {
+    auto node = nodeAt(paths[i]);
+    if (!node || !node->directory()) continue;
+    co_await compareDirectory(client, paths[i], "in a walk");
+    auto other = static_cast<uint32_t>(random_.below(cluster_.clients()));
+    if (random_.chance(25) && cluster_.client(other).attached && away_.count(other) == 0)
+      co_await changeNames(other);
   }
 }
 

@@ -79,6 +79,7 @@ class ModelWorkload final : public Workload {
   ModelRef nodeAt(const std::vector<std::string>& path);
   Task<Outcome<Attr>> walk(SimClient* c, std::vector<std::string> path);
   Task<void> compareDirectory(uint32_t client, std::vector<std::string> path, std::string when);
+  Task<void> walkTree(uint32_t client);  // a part of it, while any client changes names
   Task<void> compareAll(std::string when);
   static std::string text(const std::vector<std::string>& path);
   static std::vector<std::string> with(std::vector<std::string> path, const std::string& n) {

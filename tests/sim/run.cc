@@ -5,6 +5,8 @@
 #include "fuse-client/vfs/quotas.h"
 #include "tests/sim/faults.h"
 
+#include <nlohmann/json.hpp>
+
 namespace dfs {
 namespace {
 
@@ -45,7 +47,7 @@ void expectNoContradiction(SimCluster& cluster, Journal& journal) {
 }
 
 void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faults,
-             const RunPlan& plan) {
+             const RunPlan& plan, RunResult& result) {
   work.prepare();
   bool ended = false;
   auto running =
@@ -58,6 +60,11 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
           .eagerlyEvaluate(nullptr);
   cluster.pass(plan.target == Faults::Target::kEverything ? 2000 : 500);
   faults.rage(plan.rageMs);
+  for (uint32_t i = 0; i < cluster.clients(); ++i) {
+    if (auto* vfs = cluster.client(i).vfs.get())
+      result.listedAhead +=
+          nlohmann::json::parse(vfs->describe())["name"]["listedAhead"].get<uint64_t>();
+  }
   faults.heal();
   auto stopIf = [&journal]() { return journal.failed(); };
   if (stopIf()) return;
@@ -124,7 +131,7 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
                    std::to_string(shape.clients) + " clients, blocks of " +
                    std::to_string(shape.blockBytes) + (shape.delaysNames ? ", names delayed" : "") +
                    "; " + faults.kinds();
-    history(cluster, *work, journal, faults, plan);
+    history(cluster, *work, journal, faults, plan, result);
   });
   if (journal.failed()) {
     // How things stood then helps whoever looks for the reason.

@@ -14,6 +14,7 @@ struct RunResult {
   std::string about;               // shape, workload, kinds of faults
   uint64_t trace = 0;              // of all deliveries, operations and answers
   uint64_t virtualMs = 0;
+  uint64_t listedAhead = 0;  // amid the faults, by the clients that run at their end (M13)
 };
 
 RunResult runSeed(uint64_t seed, uint32_t nameservers = 0);

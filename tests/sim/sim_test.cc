@@ -61,6 +61,16 @@ TEST(Simulator, ReplaysHoldUnderFaults) {
   runSeeds(runReplayRaces);
 }
 
+TEST(Simulator, SeedsListAhead) {
+  quietLog();
+  for (auto* run : {runSeed, runGroupSeed}) {
+    uint64_t listedAhead = 0;
+    for (uint64_t seed = 1; seed <= 30 && listedAhead < 5; ++seed)
+      listedAhead += run(seed, 0).listedAhead;
+    EXPECT_GE(listedAhead, 5U);
+  }
+}
+
 TEST(Simulator, AnAppendAtAStaleEndExposesNoPadding) {
   quietLog();
   for (auto& failure : runPageRaces(38, 0).failures) ADD_FAILURE() << failure;
