@@ -1,94 +1,139 @@
 #include "fuse-client/file/file_prefetch.h"
 
+#include <algorithm>
+#include <utility>
+
 namespace dfs {
 namespace {
 
-constexpr int32_t kFirstMisses = 3;  // small files read from the stores, then others are asked for
-constexpr int32_t kPauseMisses = 1'000;  // after much that nobody wanted
-constexpr uint32_t kFilesFirst = 8;
-constexpr uint32_t kFilesMax = 256;
-constexpr uint32_t kNumbersEach = 4;  // of inodes that are looked at for each file: others lie between
-constexpr size_t kReadMax = 50'000;
+constexpr size_t kFilesPerFetchMax = 256;
+constexpr uint64_t kBytesPerReadFile =
+    256;  // of bytesMax, for each file that is remembered as read
+constexpr uint64_t kUnusedPieceMs = 30'000;
+constexpr size_t kEntriesWorthConnecting = 8;
 
 }  // namespace
 
+FilePrefetch::FilePrefetch(Clock& clock, MetadataCache& cache, StoreReader& stores,
+                           ReadAhead& readAhead, uint64_t bytesMax)
+    : clock_(clock),
+      cache_(cache),
+      stores_(stores),
+      readAhead_(readAhead),
+      bytesMax_(bytesMax),
+      credit_(bytesMax),
+      candidates_(cache, bytesMax / 2,
+                  [this](InodeId ino, const SmallFile& file) { return isWanted(ino, file); }) {}
+
+// --- serving reads ---
+
 kj::Promise<kj::Maybe<kj::Array<kj::byte>>> FilePrefetch::read(InodeId ino, uint64_t from,
-                                                                uint32_t bytes) {
+                                                               uint32_t bytes) {
   using Result = kj::Maybe<kj::Array<kj::byte>>;
   auto known = cache_.smallFile(ino);
   if (known == nullptr || from + bytes > KJ_ASSERT_NONNULL(known).bytes) return Result(nullptr);
-  if (from == 0) {
-    if (read_.size() >= kReadMax) read_.clear();
-    read_[ino.value] = KJ_ASSERT_NONNULL(known).since;
-  }
-  auto found = pieces_.find(ino.value);
-  if (found == pieces_.end()) {
-    if (from == 0) budget_.missed();
-    if (from == 0 && ++misses_ > kFirstMisses) askAround(ino);
-    return Result(nullptr);
-  }
-  auto piece = kj::addRef(*found->second);
-  if (from == 0) budget_.hit();
-  if (from + bytes == piece->file.bytes) drop(ino.value);  // the kernel has it now
-  bool near = ino.value <= askedTo_ && askedTo_ - ino.value < files_;
-  if (near && pieces_.size() < files_ / 2) askAround(InodeId(askedTo_));
-  return wait(kj::mv(piece), from, bytes);
+  const auto& file = KJ_ASSERT_NONNULL(known);
+  auto piece = currentPiece(ino);
+  bool isHit = piece.get() != nullptr;
+  if (from + bytes == file.bytes) drop(ino);  // the kernel has it now
+  if (!isHit) earn(bytes / 4);
+  if (from == 0) firstRead(ino, file, isHit);
+  if (!isHit) return Result(nullptr);
+  return serve(kj::mv(piece), from, bytes);
 }
 
-Task<kj::Maybe<kj::Array<kj::byte>>> FilePrefetch::wait(kj::Own<Piece> piece, uint64_t from,
+Task<kj::Maybe<kj::Array<kj::byte>>> FilePrefetch::serve(kj::Own<Piece> piece, uint64_t from,
                                                          uint32_t bytes) {
   while (!piece->here) co_await piece->arrived.next();
-  auto now = cache_.smallFile(piece->ino);
+  if (piece->data.size() == 0 || !isCurrent(*piece)) {
+    earn(bytes / 4);
+    co_return nullptr;
+  }
+  bool isLast = from + bytes == piece->file.bytes;
+  earn((isLast ? prefetchCost(bytes) : bytes) + bytes / 2);  // what it has cost, and more
+  auto part = piece->data.slice(from, from + bytes);
+  co_return part.attach(kj::mv(piece));
+}
+
+bool FilePrefetch::isCurrent(const Piece& piece) {
+  auto now = cache_.smallFile(piece.ino);
   KJ_IF_MAYBE(file, now) {
-    if (file->since == piece->file.since) {
-      if (piece->data.size() > 0)
-        co_return piece->data.slice(from, from + bytes).attach(kj::addRef(*piece));
-    }
+    return file->since == piece.file.since && file->block == piece.file.block &&
+           file->bytes == piece.file.bytes;
   }
-  co_return nullptr;
+  return false;
 }
 
-void FilePrefetch::askAround(InodeId ino) {
-  if (!budget_.allows()) return;
-  // The next ones first. Who reads in another order finds those before it, too.
-  files_ = kj::min(kj::max(files_ * 2, kFilesFirst), kFilesMax);
-  std::vector<kj::Own<Piece>> pieces;
-  uint32_t bytes = 0;
-  auto numbers = uint64_t(files_) * kNumbersEach;
-  for (uint64_t i = 1; i < 2 * numbers && pieces.size() < files_; ++i) {
-    auto number = i < numbers ? ino.value + i : ino.value - (i - numbers + 1);
-    if (i < numbers) askedTo_ = number;
-    if (pieces_.count(number) != 0) continue;
-    auto known = cache_.smallFile(InodeId(number));
-    KJ_IF_MAYBE(file, known) {
-      auto last = read_.find(number);
-      if (last != read_.end() && last->second == file->since) continue;
-      if (file->bytes > kReadBytesMax - bytes) break;
-      bytes += file->bytes;
-      makeRoom(file->bytes);
-      if (files_ == 0) break;
-      auto piece = kj::refcounted<Piece>();
-      piece->ino = InodeId(number);
-      piece->file = *file;
-      bytes_ += file->bytes;
-      order_.push_back(number);
-      pieces_[number] = kj::addRef(*piece);
-      pieces.push_back(kj::mv(piece));
-    }
-  }
-  budget_.fetched(pieces.size());
-  if (!pieces.empty()) tasks_.add(fetch(kj::mv(pieces)));
+kj::Own<FilePrefetch::Piece> FilePrefetch::currentPiece(InodeId ino) {
+  auto found = byInode_.find(ino.value);
+  if (found == byInode_.end()) return {};
+  if (isCurrent(**found->second)) return kj::addRef(**found->second);
+  drop(ino);
+  return {};
 }
 
-void FilePrefetch::makeRoom(uint32_t bytes) {
-  while (bytes_ + bytes > kBytesMax && !order_.empty()) {
-    if (pieces_.count(order_.front()) != 0) {
-      files_ /= 2;
-      if (files_ == 0) misses_ = -kPauseMisses;
-    }
-    drop(order_.front());
-    order_.pop_front();
+bool FilePrefetch::isWanted(InodeId ino, const SmallFile& file) const {
+  auto piece = byInode_.find(ino.value);
+  if (piece != byInode_.end() && (*piece->second)->file.since == file.since) return false;
+  auto last = read_.find(ino.value);
+  return last == read_.end() || last->second != file.since;
+}
+
+void FilePrefetch::earn(uint64_t bytes) {
+  credit_ = std::min(credit_ + bytes, bytesMax_);
+}
+
+// --- fetching ---
+
+void FilePrefetch::firstRead(InodeId ino, const SmallFile& file, bool isHit) {
+  if (read_.size() >= bytesMax_ / kBytesPerReadFile) read_.clear();
+  if (std::exchange(read_[ino.value], file.since) == file.since) return;
+  if (!hasConnected_ &&
+      cache_.listedPart(file.directory).entries.size() >= kEntriesWorthConnecting) {
+    // Beside this read, which may be waiting for its own connection.
+    hasConnected_ = true;
+    stores_.connectForSmallReads(file.block.chain());
   }
+  request(candidates_.after(ino, file.directory, isHit, credit_));
+}
+
+void FilePrefetch::request(const std::vector<InodeId>& files) {
+  std::vector<kj::Own<Piece>> batch;
+  uint64_t batchBytes = 0;
+  for (auto ino : files) {
+    auto known = cache_.smallFile(ino);
+    if (known == nullptr) continue;
+    const auto& file = KJ_ASSERT_NONNULL(known);
+    if (file.bytes > kReadBytesMax || !isWanted(ino, file)) continue;
+    auto piece = addPiece(ino, file);
+    if (piece.get() == nullptr) break;
+    if (batch.size() == kFilesPerFetchMax || batchBytes + file.bytes > kReadBytesMax) {
+      tasks_.add(fetch(std::exchange(batch, {})));
+      batchBytes = 0;
+    }
+    batchBytes += file.bytes;
+    batch.push_back(kj::mv(piece));
+  }
+  if (batch.empty()) return;
+  tasks_.add(fetch(kj::mv(batch)));
+  if (!std::exchange(isDroppingUnused_, true)) tasks_.add(dropUnused());
+}
+
+kj::Own<FilePrefetch::Piece> FilePrefetch::addPiece(InodeId ino, const SmallFile& file) {
+  auto cost = prefetchCost(file.bytes);
+  if (cost > credit_) return {};
+  drop(ino);  // an outdated one
+  // Dropping a piece that is in flight would free nothing.
+  while (bytes_ + cost > bytesMax_ && pieces_.front()->here) drop(pieces_.front()->ino);
+  if (bytes_ + cost > bytesMax_ || !readAhead_.reserve(cost)) return {};
+  credit_ -= cost;
+  bytes_ += cost;
+  auto piece = kj::refcounted<Piece>();
+  piece->ino = ino;
+  piece->file = file;
+  piece->requestedMs = clock_.bootMs();
+  byInode_[ino.value] = pieces_.insert(pieces_.end(), kj::addRef(*piece));
+  return piece;
 }
 
 Task<void> FilePrefetch::fetch(std::vector<kj::Own<Piece>> pieces) {
@@ -100,21 +145,32 @@ Task<void> FilePrefetch::fetch(std::vector<kj::Own<Piece>> pieces) {
   }
   kj::Promise<kj::Array<kj::Array<kj::byte>>> reading = stores_.readSmall(kj::mv(blocks), view);
   auto tried = co_await attempt(kj::mv(reading));
-  bool any = false;
   for (size_t i = 0; i < pieces.size(); ++i) {
     KJ_IF_MAYBE(contents, tried.value) pieces[i]->data = kj::mv((*contents)[i]);
     pieces[i]->here = true;
     pieces[i]->arrived.wake();
-    any = any || pieces[i]->data.size() > 0;
   }
-  if (!any) misses_ = -kPauseMisses;  // older daemons do not know the call
 }
 
-void FilePrefetch::drop(uint64_t ino) {
-  auto found = pieces_.find(ino);
-  if (found == pieces_.end()) return;
-  bytes_ -= found->second->file.bytes;
-  pieces_.erase(found);
+// --- freeing memory ---
+
+void FilePrefetch::drop(InodeId ino) {
+  auto found = byInode_.find(ino.value);
+  if (found == byInode_.end()) return;
+  auto cost = prefetchCost((*found->second)->file.bytes);
+  bytes_ -= cost;
+  readAhead_.unreserve(cost);
+  pieces_.erase(found->second);
+  byInode_.erase(found);
+}
+
+Task<void> FilePrefetch::dropUnused() {
+  while (!pieces_.empty()) {
+    co_await clock_.timer().afterDelay(kUnusedPieceMs * kj::MILLISECONDS);
+    while (!pieces_.empty() && pieces_.front()->requestedMs + kUnusedPieceMs <= clock_.bootMs())
+      drop(pieces_.front()->ino);
+  }
+  isDroppingUnused_ = false;
 }
 
 }  // namespace dfs

@@ -1,58 +1,74 @@
 #pragma once
-// Contents of small files that come before a program asks for them. Who reads some small files of a tree mostly reads others that were
-// made at the same time, and so their inodes have numbers that lie near.
+// Fetches the contents of small files before a program reads them, many in one RPC (M14).
+// It sends nothing to the name server, so it recalls no lease and updates no access time.
 //
-// Thread: the loop's. Owner: Reader; MetadataCache and StoreReader outlive it.
+// Thread: the loop's. Owner: Reader; the constructor's arguments outlive it.
 // Invariants:
-//   1. What was asked for is given only while MetadataCache still knows where the file's bytes lie, without having forgotten it in between: nobody
-//      can have changed them then (M1).
-//   2. What waits here to be read is kBytesMax at most. The more of it nobody reads, the less is asked for.
+//   1. A piece is served only while MetadataCache has had the file's block map without a break
+//      since the piece was requested: nobody can have changed the file then (M1).
+//   2. The pieces, fetched or in flight, take at most bytesMax of ReadAhead's memory.
+//   3. Over any time, it fetches at most bytesMax more than 1.5 times what programs read.
 
 #include "common/async/background_tasks.h"
 #include "common/async/task.h"
+#include "fuse-client/file/prefetch_candidates.h"
+#include "fuse-client/file/read_ahead.h"
 #include "fuse-client/meta/metadata_cache.h"
-#include "fuse-client/meta/prefetch_budget.h"
 #include "fuse-client/remote/store_reader.h"
 
-#include <deque>
+#include <list>
 #include <unordered_map>
+#include <vector>
 
 namespace dfs {
 
 class FilePrefetch final {
  public:
-  FilePrefetch(MetadataCache& cache, StoreReader& stores) : cache_(cache), stores_(stores) {}
+  FilePrefetch(Clock& clock, MetadataCache& cache, StoreReader& stores, ReadAhead& readAhead,
+               uint64_t bytesMax);
   KJ_DISALLOW_COPY(FilePrefetch);
 
   kj::Promise<kj::Maybe<kj::Array<kj::byte>>> read(InodeId ino, uint64_t from, uint32_t bytes);
   // Of a file that this mount does not hold. Null: the store has to be asked.
 
  private:
+  using SmallFile = MetadataCache::SmallFile;
   struct Piece : public kj::Refcounted {
     InodeId ino;
-    MetadataCache::SmallFile file;
+    SmallFile file{};
+    uint64_t requestedMs = 0;
     kj::Array<kj::byte> data;
     bool here = false;  // without data: it could not be read
     Signal arrived;
   };
-  static constexpr size_t kBytesMax = 8u << 20;
 
-  Task<kj::Maybe<kj::Array<kj::byte>>> wait(kj::Own<Piece> piece, uint64_t from, uint32_t bytes);
-  void askAround(InodeId ino);
-  void makeRoom(uint32_t bytes);
+  Task<kj::Maybe<kj::Array<kj::byte>>> serve(kj::Own<Piece> piece, uint64_t from, uint32_t bytes);
+  bool isCurrent(const Piece& piece);
+  kj::Own<Piece> currentPiece(InodeId ino);  // or null; it drops an outdated one
+  bool isWanted(InodeId ino, const SmallFile& file) const;
+  void earn(uint64_t bytes);
+
+  void firstRead(InodeId ino, const SmallFile& file, bool isHit);
+  void request(const std::vector<InodeId>& files);
+  kj::Own<Piece> addPiece(InodeId ino, const SmallFile& file);  // null: no credit, or no room
   Task<void> fetch(std::vector<kj::Own<Piece>> pieces);
-  void drop(uint64_t ino);
+  void drop(InodeId ino);
+  Task<void> dropUnused();
 
+  Clock& clock_;
   MetadataCache& cache_;
   StoreReader& stores_;
-  std::unordered_map<uint64_t, kj::Own<Piece>> pieces_;
-  std::deque<uint64_t> order_;  // of their arrival here; some may have gone
-  size_t bytes_ = 0;
-  std::unordered_map<uint64_t, uint64_t> read_;  // lately, and SmallFile.since then: the kernel has these
-  PrefetchBudget budget_{{.itemsMax = 4'000, .perHit = 3, .perMiss = 0.05}};
-  int32_t misses_ = 0;
-  uint32_t files_ = 0;  // that were asked for at once
-  uint64_t askedTo_ = 0;
+  ReadAhead& readAhead_;
+  const uint64_t bytesMax_;
+
+  std::list<kj::Own<Piece>> pieces_;  // the oldest first
+  std::unordered_map<uint64_t, std::list<kj::Own<Piece>>::iterator> byInode_;
+  uint64_t bytes_ = 0;
+  uint64_t credit_;                              // bytes that may be requested; at most bytesMax_
+  std::unordered_map<uint64_t, uint64_t> read_;  // lately, to SmallFile.since: the kernel has these
+  PrefetchCandidates candidates_;
+  bool hasConnected_ = false;
+  bool isDroppingUnused_ = false;
   BackgroundTasks tasks_{"reading ahead failed"};
 };
 

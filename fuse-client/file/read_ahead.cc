@@ -158,6 +158,18 @@ Task<void> ReadAhead::fetch(Piece& piece, uint64_t viewMin) {
 
 // --- freeing memory ---
 
+bool ReadAhead::reserve(uint64_t bytes) {
+  if (bytes_ + bytes > recentWrites_.bytesMax()) return false;
+  bytes_ += bytes;
+  recentWrites_.leaveRoom(bytes_);
+  return true;
+}
+
+void ReadAhead::unreserve(uint64_t bytes) {
+  bytes_ -= bytes;
+  recentWrites_.leaveRoom(bytes_);
+}
+
 void ReadAhead::dropPieces(Stream& stream, uint64_t upTo) {
   auto& pieces = stream.pieces;
   while (!pieces.empty() && pieces.front()->end <= upTo) {

@@ -40,6 +40,8 @@ class ReadAhead {
   uint64_t windowBytesMax() const { return uint64_t{kWindowPieces} * pieceBytes_; }
   void release(InodeId ino);
   void dropIdle();  // call it periodically
+  bool reserve(uint64_t bytes);  // of the budget, for another use. False: there is no room
+  void unreserve(uint64_t bytes);
 
  private:
   static constexpr uint32_t kWindowPieces = 16;
@@ -82,7 +84,7 @@ class ReadAhead {
   StoreReader& storage_;
   RecentWrites& recentWrites_;
   const uint32_t pieceBytes_;
-  uint64_t bytes_ = 0;
+  uint64_t bytes_ = 0;          // of pieces, and reserved
   uint64_t activeStreams_ = 0;  // those with pieces
   uint64_t congestionWindow_;   // bytes, of each stream
   uint64_t credit_ = 0;         // the size of the last file that was read whole, until it is spent

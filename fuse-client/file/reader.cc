@@ -7,6 +7,7 @@ namespace {
 
 constexpr uint64_t kReadRestartsMax = 6;  // a lease that comes and goes makes three
 constexpr uint64_t kMissingBlockPauseMs = 100;
+constexpr uint64_t kPrefetchedBytesMax = 8U << 20;
 
 }  // namespace
 
@@ -45,8 +46,9 @@ Reader::Reader(Env& env, Session& session, StoreReader& storage, MetadataCache& 
       session_(session),
       recentWrites_(recentWrites),
       leases_(leases),
-      prefetch_(cache, storage),
       readAhead_(env.clock, storage, recentWrites, readAheadPieceBytes),
+      prefetch_(env.clock, cache, storage, readAhead_,
+                kj::min(recentWrites.bytesMax() / 4, kPrefetchedBytesMax)),
       maps_(session, cache, metadata, tasks) {}
 
 Task<ReadResult> Reader::read(kj::Own<File> file, uint64_t offset, uint32_t bytes, ReadHow how,

@@ -50,8 +50,8 @@ class Reader {
   RecentWrites& recentWrites_;
   FileLeases* const leases_;
 
-  FilePrefetch prefetch_;
   ReadAhead readAhead_;
+  FilePrefetch prefetch_;
   BlockMapResolver maps_;
 };
 

@@ -152,6 +152,14 @@ size_t MetadataCache::listedAround(InodeId ino, uint64_t cookie) const {
                                                                            : 0;
 }
 
+MetadataCache::ListedPart MetadataCache::listedPart(InodeId ino) const {
+  auto found = directories_.find(ino.value);
+  if (found == directories_.end()) return {};
+  const auto& known = found->second;
+  return {known.parent, kj::arrayPtr(known.listed.data(), known.listed.size()),
+          known.listedAll && known.listedFrom == kFirstCookie};
+}
+
 kj::Maybe<schema::Attr::Reader> MetadataCache::attributes(InodeId ino) {
   auto* known = useInode(ino);
   if (known == nullptr || known->attributes.get() == nullptr) return nullptr;
@@ -197,7 +205,7 @@ kj::Maybe<MetadataCache::SmallFile> MetadataCache::smallFile(InodeId ino) {
   auto rows = answer.getRows();
   if (rows.size() != 1 || rows[0].getIndex() != 0 || rows[0].getBlock() == 0 || rows[0].getEnd() != answer.getSize()) return nullptr;
   return SmallFile{BlockId(rows[0].getBlock()), rows[0].getEnd(), answer.getView(),
-                   known->rowsSince};
+                   known->rowsSince, known->directory};
 }
 
 kj::Maybe<const std::string&> MetadataCache::target(InodeId link) {
@@ -291,7 +299,8 @@ void MetadataCache::insertXattrs(InodeId ino, uint64_t since,
   makeRoom();
 }
 
-void MetadataCache::keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>::Reader rows, uint64_t view) {
+void MetadataCache::keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>::Reader rows,
+                             uint64_t view, InodeId directory) {
   capnp::MallocMessageBuilder message(32);
   auto all = message.initRoot<schema::Session::RowsResults>();
   all.setSize(attr.getSize());
@@ -303,6 +312,7 @@ void MetadataCache::keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>
   forgetRows(known);
   known.rows[0] = capnp::clone(all.asReader());
   known.hasAllRows = true;
+  known.directory = directory;
 }
 
 void MetadataCache::insert(InodeId parent, const std::string& name,
@@ -315,7 +325,7 @@ void MetadataCache::insert(InodeId parent, const std::string& name,
   if (keep.getName() && mayKeep(keep, parent)) keepName(parent, name, ino);
   if (!keep.getAttr() || !found || !mayKeep(keep, ino)) return;
   keepAttributes(answer.getAttr());
-  if (answer.hasRows()) keepRows(answer.getAttr(), answer.getRows(), answer.getView());
+  if (answer.hasRows()) keepRows(answer.getAttr(), answer.getRows(), answer.getView(), parent);
 }
 
 void MetadataCache::insert(schema::Session::GetattrResults::Reader answer) {
@@ -361,7 +371,7 @@ bool MetadataCache::insert(InodeId ino, uint64_t from, schema::Session::ReaddirR
     if (follows || entry.hasAttr()) keepName(ino, textOf(entry.getName()), InodeId(entry.getIno()));
     if (entry.hasAttr() && entry.getKeepAttr() && mayKeep(keep, InodeId(entry.getIno()))) {
       keepAttributes(entry.getAttr());
-      if (entry.hasRows()) keepRows(entry.getAttr(), entry.getRows(), answer.getView());
+      if (entry.hasRows()) keepRows(entry.getAttr(), entry.getRows(), answer.getView(), ino);
     }
     if (follows) directory.listedTo = kj::max(directory.listedTo, entry.getCookie());
   }

@@ -71,6 +71,7 @@ class MetadataCache {
     uint32_t bytes;
     uint64_t view;
     uint64_t since;  // differs when anything may have changed in between
+    InodeId directory;  // where it was last found; only for guesses
   };
   kj::Maybe<SmallFile> smallFile(InodeId ino);
   // Null also if that is not known.
@@ -92,6 +93,12 @@ class MetadataCache {
   // Likewise all of it, but valid or not. Counts no use.
   size_t listedAround(InodeId directory, uint64_t cookie) const;
   // The entries in the cached part of its listing, if that includes the cookie or ends at it; else 0.
+  struct ListedPart {
+    InodeId parent;
+    kj::ArrayPtr<const Listed> entries;  // by cookie; until something is kept or forgotten
+    bool isComplete = false;
+  };
+  ListedPart listedPart(InodeId directory) const;  // valid or not, so only for guesses
   kj::Maybe<const std::string&> target(InodeId link);
   // For ever: it never changes.
 
@@ -171,13 +178,15 @@ class MetadataCache {
     bool hasAllRows = false;  // in group 0
     bool prefetched = false;  // and not used yet
     uint64_t rowsSince = 0;
+    InodeId directory;  // as in SmallFile
     uint64_t lastUse = 0;
   };
 
   bool mayKeep(schema::Keep::Reader keep, InodeId ino);
   void keepName(InodeId parent, const std::string& name, InodeId ino);
   void keepAttributes(schema::Attr::Reader attr);
-  void keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>::Reader rows, uint64_t view);
+  void keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>::Reader rows, uint64_t view,
+                InodeId directory);
   // All that the file has.
   Inode* useInode(InodeId ino);  // null: there is none, or the cache is not valid
   Directory* useDirectory(InodeId ino);

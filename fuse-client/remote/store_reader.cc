@@ -26,8 +26,8 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> StoreReader::lostUnits(BlockId block, 
   return readLoop({block, 0, kUnitsPerBlock / 8, true, 0, true}, viewMin);
 }
 
-std::vector<NodeId> StoreReader::readOrder(const ChainInfo& chain, Reading what) {
-  // The nearest first; among equals, blocks spread over the members.
+std::vector<NodeId> StoreReader::nearestFirst(const ChainInfo& chain, BlockId block) {
+  // Among equals, blocks spread over the members.
   auto& view = session_.view();
   auto* trust = env_.network.trust();
   locality_.update(view, trust == nullptr ? MachineId() : trust->self());
@@ -36,10 +36,15 @@ std::vector<NodeId> StoreReader::readOrder(const ChainInfo& chain, Reading what)
     if (member.state == MemberState::SERVING && view.node(member.node) != nullptr)
       order.push_back(member.node);
   }
-  uint64_t hash = what.block.value * 0x9E3779B97F4A7C15u >> 32;
+  uint64_t hash = block.value * 0x9E3779B97F4A7C15u >> 32;
   if (!order.empty()) std::rotate(order.begin(), order.begin() + hash % order.size(), order.end());
   std::ranges::stable_sort(order, {},
                            [&](NodeId id) { return locality_.distance(*view.node(id)); });
+  return order;
+}
+
+std::vector<NodeId> StoreReader::readOrder(const ChainInfo& chain, Reading what) {
+  auto order = nearestFirst(chain, what.block);
   KJ_IF_MAYBE(slow, latency_.demoteSlow(order, env_.clock.bootMs())) {
     kj::Promise<Outcome<kj::Array<kj::byte>>> probe =
         readFrom(*slow, what, chain.epoch, kReadPatienceMs);
@@ -171,6 +176,18 @@ Task<kj::Array<kj::Array<kj::byte>>> StoreReader::readSmall(std::vector<SmallBlo
   }
   co_await kj::joinPromises(calls.finish());
   co_return kj::mv(all.contents);
+}
+
+void StoreReader::connectForSmallReads(ChainId chain) {
+  auto& view = session_.view();
+  auto* info = view.chain(chain);
+  if (info == nullptr) return;
+  auto order = nearestFirst(*info, BlockId());
+  for (auto node : order) {
+    if (locality_.distance(*view.node(node)) != locality_.distance(*view.node(order[0]))) break;
+    auto connected = withTimeout(env_, kReadPatienceMs, calls_.doors().storage(node, true));
+    tasks_.add(attempt(kj::mv(connected)).ignoreResult());
+  }
 }
 
 Task<void> StoreReader::readSmallFrom(NodeId node, SmallRead& all, std::vector<size_t> which) {

@@ -28,6 +28,8 @@ class StoreReader final {
   };
   Task<kj::Array<kj::Array<kj::byte>>> readSmall(std::vector<SmallBlock> blocks, uint64_t viewMin);
   // From their beginning, kReadBytesMax together, each store asked once. Empty: ask for that one by read().
+  void connectForSmallReads(ChainId chain);
+  // Begins to connect to those of its members that readSmall() would ask.
 
   kj::Promise<Outcome<kj::Array<kj::byte>>> filled(BlockId block, uint32_t validEnd,
                                                    uint64_t viewMin);
@@ -49,6 +51,7 @@ class StoreReader final {
                                               uint64_t timeoutMs);
   struct SmallRead;
   Task<void> readSmallFrom(NodeId node, SmallRead& all, std::vector<size_t> which);
+  std::vector<NodeId> nearestFirst(const ChainInfo& chain, BlockId block);  // its serving members
   std::vector<NodeId> readOrder(const ChainInfo& chain, Reading what);
   // Slow stores last; now and then it probes one of them with the same read.
 

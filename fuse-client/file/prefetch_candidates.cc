@@ -1,0 +1,70 @@
+#include "fuse-client/file/prefetch_candidates.h"
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+constexpr size_t kMissedDirectoriesMax = 1000;
+constexpr size_t kSiblingsMax = 256;
+constexpr size_t kSiblingsExaminedMax = 1024;
+constexpr uint32_t kSiblingBytesMax = 256U << 10;  // a larger one is too much for a weak guess
+
+}  // namespace
+
+PrefetchCandidates::PrefetchCandidates(MetadataCache& cache, uint64_t windowBytes,
+                                       IsWanted isWanted)
+    : cache_(cache),
+      windowBytes_(windowBytes),
+      isWanted_(kj::mv(isWanted)),
+      runs_{FileRun(cache, FileRun::Order::WALK), FileRun(cache, FileRun::Order::NUMBER)} {}
+
+std::vector<InodeId> PrefetchCandidates::after(InodeId ino, InodeId directory, bool isHit,
+                                               uint64_t creditBytes) {
+  std::vector<InodeId> due;
+  for (auto& run : runs_) {
+    if (!run.advance(ino)) {
+      if (!isHit) run.restart(ino, directory);
+    } else if (due.empty()) {
+      due = run.takeDue(windowBytes_, creditBytes);
+    }
+  }
+  // Half of the credit, so that one wrong guess leaves some for the next directory.
+  if (!isHit && isDirectoryDue(directory) && due.empty())
+    due = siblings(ino, directory, creditBytes / 2);
+  wasHit_ = isHit;
+  return due;
+}
+
+bool PrefetchCandidates::isDirectoryDue(InodeId directory) {
+  // At its second miss; or at the first, if the program comes from a prefetched file.
+  if (missedIn_.size() >= kMissedDirectoriesMax) missedIn_.clear();
+  return !missedIn_.insert(directory).second || wasHit_;
+}
+
+std::vector<InodeId> PrefetchCandidates::siblings(InodeId ino, InodeId directory,
+                                                  uint64_t bytesMax) {
+  auto listing = cache_.listedPart(directory);
+  auto entries = listing.entries;
+  size_t own = std::ranges::find(entries, ino, &MetadataCache::Listed::ino) - entries.begin();
+  // Without a complete listing they are looked for at the nearest inode numbers, on both sides.
+  auto nth = [&](size_t n) {
+    if (listing.isComplete) return entries[(own + n) % entries.size()].ino;
+    return InodeId(n % 2 == 1 ? ino.value + (n + 1) / 2 : ino.value - n / 2);
+  };
+  auto count = std::min(listing.isComplete ? entries.size() : SIZE_MAX, kSiblingsExaminedMax);
+  std::vector<InodeId> found;
+  for (size_t n = 1; n <= count && found.size() < kSiblingsMax; ++n) {
+    auto known = cache_.smallFile(nth(n));
+    KJ_IF_MAYBE(file, known) {
+      if (file->directory != directory || file->bytes > kSiblingBytesMax) continue;
+      if (!isWanted_(nth(n), *file)) continue;
+      if (prefetchCost(file->bytes) > bytesMax) break;
+      bytesMax -= prefetchCost(file->bytes);
+      found.push_back(nth(n));
+    }
+  }
+  return found;
+}
+
+}  // namespace dfs

@@ -1,0 +1,42 @@
+#pragma once
+// Guesses which small files are read next (M14): those that continue a run, or else the other files
+// of the directory. It looks only at the metadata cache, and nothing but speed depends on it.
+//
+// Thread: the loop's. Owner: FilePrefetch; the cache outlives it.
+
+#include "fuse-client/file/file_run.h"
+#include "fuse-client/meta/metadata_cache.h"
+
+#include <kj/function.h>
+
+#include <array>
+#include <cstdint>
+#include <set>
+#include <vector>
+
+namespace dfs {
+
+class PrefetchCandidates {
+ public:
+  using IsWanted = kj::Function<bool(InodeId, const MetadataCache::SmallFile&)>;
+  PrefetchCandidates(MetadataCache& cache, uint64_t windowBytes, IsWanted isWanted);
+  // windowBytes: of one run. isWanted: false for a file that was read or prefetched.
+  KJ_DISALLOW_COPY(PrefetchCandidates);
+
+  std::vector<InodeId> after(InodeId ino, InodeId directory, bool isHit, uint64_t creditBytes);
+  // Call it at the first read of each small file. The most urgent come first; some may be unwanted,
+  // or named twice.
+
+ private:
+  bool isDirectoryDue(InodeId directory);
+  std::vector<InodeId> siblings(InodeId ino, InodeId directory, uint64_t bytesMax);
+
+  MetadataCache& cache_;
+  const uint64_t windowBytes_;
+  IsWanted isWanted_;
+  std::array<FileRun, 2> runs_;
+  std::set<InodeId> missedIn_;  // directories, lately
+  bool wasHit_ = false;         // the previous file
+};
+
+}  // namespace dfs
