@@ -23,6 +23,7 @@ Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await sync
 C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;	return BROKEN || env_.clock.bootMs() < rightUntilMs_;
 C9-behind-an-update	storaged/service/block_access.cc	auto lock = co_await parts->locks.forRead(block);	auto lock = co_await parts->locks.forRead(BROKEN ? BlockId() : block);
 V7-no-padding-below-the-size	fuse-client/file/kernel_file.cc	if (end_ <= fileSize) return true;	if (BROKEN || end_ <= fileSize) return true;
+V7-every-lease-moves-the-version	nameserver/session/leases/data_versions.h	&& found->second.mustMove)	&& !BROKEN && found->second.mustMove)
 R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom	if (!BROKEN && to > plan.old.end) plan.clearFrom
 B2-overwrites-go-into-the-log	storaged/block/block_updater.cc	update.sums.where(occupiesDisk) : own;	update.sums.where(occupiesDisk) : BROKEN ? UnitSet() : own;
 Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}	{node, BROKEN && !lacks(chain) ? MemberState::SERVING : MemberState::WAITING, 0}

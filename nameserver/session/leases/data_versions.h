@@ -10,6 +10,7 @@
 #include <rpc-schema/types.capnp.h>
 
 #include <map>
+#include <utility>
 
 namespace dfs {
 
@@ -17,12 +18,21 @@ class DataVersions {
  public:
   explicit DataVersions(uint64_t term, size_t keptMax = 65536) : term_(term), keptMax_(keptMax) {}
 
-  void moved(InodeId ino) { keep(ino).count = ++counter_; }
-  void granted(InodeId ino, SessionId session) {
+  void moved(InodeId ino) {
     auto& kept = keep(ino);
-    if (kept.lastHolder == session) return;
-    kept.lastHolder = session;
     kept.count = ++counter_;
+    kept.mustMove = false;
+  }
+  void granted(InodeId ino, SessionId session) {
+    // The version moves at least once before others can read again, also if no write is ever
+    // committed. For the last holder that is put off, so that it keeps its pages.
+    auto& kept = keep(ino);
+    kept.mustMove = true;
+    if (std::exchange(kept.lastHolder, session) != session) moved(ino);
+  }
+  void leaseEnded(InodeId ino) {
+    auto found = kept_.find(ino);
+    if (found != kept_.end() && found->second.mustMove) moved(ino);
   }
   void created(InodeId ino, SessionId session) { keep(ino).lastHolder = session; }
   bool wasGrantedTo(InodeId ino, SessionId session) const {
@@ -56,6 +66,7 @@ class DataVersions {
     uint64_t rewrite = 0;
     uint64_t age = 0;
     SessionId lastHolder;
+    bool mustMove = false;  // before its lease ends
   };
 
   static uint64_t rangeOf(InodeId ino) { return ino.value / kInodesPerRange % kRanges; }

@@ -30,5 +30,20 @@ TEST(DataVersions, AForgottenChangeStillInvalidates) {
   }
 }
 
+TEST(DataVersions, EachLeaseMovesTheVersionOnce) {
+  DataVersions versions(1);
+  const InodeId ino(5);
+  const SessionId writer(1);
+  versions.granted(ino, writer);
+  for (bool commits : {false, true}) {
+    auto before = dataVersionOf(versions, 5);
+    versions.granted(ino, writer);
+    EXPECT_EQ(dataVersionOf(versions, 5), before);
+    if (commits) versions.moved(ino);
+    versions.leaseEnded(ino);
+    EXPECT_EQ(dataVersionOf(versions, 5), before + 1);
+  }
+}
+
 }  // namespace
 }  // namespace dfs

@@ -48,6 +48,7 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
  private:
   void sendRecall(SessionId session, InodeId ino, uint64_t sequence) override;
   void nowHolds(SessionId session, InodeId ino) override { holders_.note({ino, session}); }
+  void leaseEnded(InodeId ino) override { versions_.leaseEnded(ino); }
   void sessionDetached(SessionId id) override { table_.detached(id); }
   void sessionFenced(SessionId id, bool clean) override;
   bool holds(const Holder& holder) override;

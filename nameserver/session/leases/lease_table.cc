@@ -168,6 +168,7 @@ void LeaseTable::clearHolder(InodeId ino, Entry& entry) {
   entry.sequence = 0;
   entry.recall = Recall();
   recalled_.erase(ino);
+  sender_.leaseEnded(ino);
 }
 
 uint64_t LeaseTable::grant(InodeId ino, SessionId session) {
