@@ -187,7 +187,8 @@ struct NoteHolders {
   added @0 :List(Holder);    # an inode has one lease holder: a new one replaces it
   removed @1 :List(Holder);
   complete @2 :Bool;         # from here on every holder is noted before it is told
-  struct Holder { ino @0 :UInt64; session @1 :UInt64; lock @2 :Bool; }
+  struct Holder { ino @0 :UInt64; session @1 :UInt64; lock @2 :Bool; dataVersion @3 :UInt64; }
+  # dataVersion: of a removed lease, the count to store for the file (V13); 0: it allowed no writes. Ignored below format 13.
   # A lock on inode 0: the client of that session does not follow the leader (NameServer.attach).
 }
 
@@ -361,6 +362,7 @@ struct Allot {
 struct PutChains {
   chains @0 :List(T.Chain);  # new, or changed: each with an epoch above the one that stands
   replicas @1 :UInt8;        # the cluster's replica count from now on, and `chains` may be empty; 0: unchanged
+  losesData @2 :Bool;        # older bytes may serve from now on, so all data versions change (V13). Ignored below format 13
 }
 
 struct BeginTerm { term @0 :UInt64; name @1 :UInt64; graceSec @2 :UInt32; }

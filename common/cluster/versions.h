@@ -14,7 +14,7 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 12;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 13;  // nameserver/meta/upgrade.cc has what each is
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
@@ -49,6 +49,7 @@ enum class Feature : uint8_t {
   PRECONDITIONS,
   COMPACT_BACKUPS,
   STORE_TREE_INDEX,
+  STORED_DATA_VERSIONS,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -79,6 +80,8 @@ constexpr uint32_t firstFormatWith(Feature feature) {
     case Feature::COMPACT_BACKUPS:
     case Feature::STORE_TREE_INDEX:
       return 12;
+    case Feature::STORED_DATA_VERSIONS:
+      return 13;
   }
   return UINT32_MAX;
 }

@@ -24,8 +24,9 @@ struct AdminPlanner {
   int64_t nowSec;
   NodeInfo node;
 
-  AdminPlan granted(std::string text, std::vector<ChainInfo> chains = {}) const {
-    return {{Errno::OK, kj::mv(text)}, kj::mv(chains), node};
+  AdminPlan granted(std::string text, std::vector<ChainInfo> chains = {},
+                    bool losesData = false) const {
+    return {{Errno::OK, kj::mv(text)}, kj::mv(chains), node, 0, losesData};
   }
   AdminPlan unchanged(const std::string& text) const { return {{Errno::OK, node.name + text}}; }
 
@@ -117,7 +118,7 @@ struct AdminPlanner {
                       " chains have one replica fewer until other stores have rebuilt it";
     if (last != 0)
       text += "; data that only it holds in " + std::to_string(last) + " chains is lost";
-    return granted(text, kj::mv(chains));
+    return granted(text, kj::mv(chains), last != 0);
   }
 
   AdminPlan giveUpDisk() {
@@ -126,7 +127,7 @@ struct AdminPlanner {
       return {{Errno::INVAL, "no data waits for the disk of " + node.name}};
     for (auto& chain : chains) chain = withAllThatIsLeft(chain);
     node.incarnation = node.since = 0;  // its next registration is taken as it is
-    return granted("the last disk of " + node.name + " is given up", kj::mv(chains));
+    return granted("the last disk of " + node.name + " is given up", kj::mv(chains), true);
   }
 };
 

@@ -14,6 +14,7 @@ struct AdminPlan {
   std::vector<ChainInfo> chains = {};
   std::optional<NodeInfo> node = {};
   uint8_t replicas = 0;
+  bool losesData = false;  // the chains may go on with older bytes
 };
 
 AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const Pools& pools,

@@ -15,12 +15,13 @@ Task<Errno> proposeForErrno(Proposer& proposer, CommandMessage message) {
 
 }  // namespace
 
-Task<Errno> StepContext::putChains(std::vector<ChainInfo> chains) {
+Task<Errno> StepContext::putChains(std::vector<ChainInfo> chains, bool losesData) {
   for (size_t from = 0; from < chains.size(); from += kChainsPerCommand) {
     auto count = std::min(kChainsPerCommand, chains.size() - from);
     auto message = proposer.command();
-    auto list = message->getRoot<schema::Command>().getDo().initPutChains().initChains(
-        static_cast<uint32_t>(count));
+    auto put = message->getRoot<schema::Command>().getDo().initPutChains();
+    put.setLosesData(losesData);
+    auto list = put.initChains(static_cast<uint32_t>(count));
     for (uint32_t i = 0; i < count; ++i) toWire(chains[from + i], list[i]);
     auto err = co_await proposeForErrno(proposer, kj::mv(message));
     if (err != Errno::OK) co_return err;

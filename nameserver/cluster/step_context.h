@@ -22,7 +22,7 @@ struct StepContext {
   WorkBudget budget{clock.timer(), kRecordsPerSlice};
   const View& view = publisher.view();
 
-  Task<Errno> putChains(std::vector<ChainInfo> chains);
+  Task<Errno> putChains(std::vector<ChainInfo> chains, bool losesData = false);
   // In as many commands as it takes, up to the first that is refused. Each one is published.
 
   // After these the caller refreshes the view.

@@ -41,7 +41,7 @@ Task<Errno> StoreCommands::write(AdminPlan plan) {
     // alone lets no chain resume.
     bool leaves = plan.node->role.duty == Duty::REMOVED;
     if (!leaves) err = co_await c_.putNode(*plan.node);
-    if (err == Errno::OK) err = co_await c_.putChains(kj::mv(plan.chains));
+    if (err == Errno::OK) err = co_await c_.putChains(kj::mv(plan.chains), plan.losesData);
     if (err == Errno::OK && leaves) err = co_await c_.putNode(*plan.node);
   } else {
     // Only the count is recorded. Healing fits the chains to it, also after a restart.

@@ -6,6 +6,7 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/versions.h"
+#include "common/posix/command_traits.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/access.h"
 #include "nameserver/meta/directory_settings.h"
@@ -15,6 +16,7 @@
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/quota.h"
 #include "nameserver/meta/state_machine.h"
+#include "nameserver/meta/stored_versions.h"
 #include "nameserver/meta/upgrade.h"
 
 #include <algorithm>
@@ -131,6 +133,11 @@ Errno dispatchIfUnchanged(Context& c, schema::Command::Reader command, Answer& o
   return err;
 }
 
+void raiseVersionIfChanged(Store& store, schema::Command::Do::Reader what) {
+  auto traits = traitsOf(what);
+  if (traits.changesContents) raiseDataVersion(store, *traits.inode);
+}
+
 Answer execute(Store& store, schema::Command::Reader command) {
   bool creates = command.getDo().isCreateCluster();
   auto credentials = command.getCredentials();
@@ -148,6 +155,7 @@ Answer execute(Store& store, schema::Command::Reader command) {
               credentials.getProcess(),
               credentials.getAcknowledged()};
     auto err = dispatchIfUnchanged(c, command, out);
+    if (err == Errno::OK) raiseVersionIfChanged(store, command.getDo());
     if (err != Errno::OK) out = Answer();
     out.err = err;
   }

@@ -3,6 +3,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/stored_versions.h"
 
 #include <set>
 
@@ -94,6 +95,7 @@ Errno applyPutChains(Context& c, schema::PutChains::Reader r) {
     }
   }
   c.store.moveView();
+  if (r.getLosesData()) renewDataEpoch(c.store);
   return Errno::OK;
 }
 

@@ -87,6 +87,7 @@ Errno applyLeapAhead(Context& c, uint32_t leap) {
   c.store.putMeta(MetaKey::HISTORY, HistoryRecord{0, 0, leap, c.nowMs()});
   c.store.erase(Table::META, key(MetaKey::LOADED));            // if it is there
   c.store.erase(Table::META, key(MetaKey::HOLDERS_COMPLETE));  // likewise
+  c.store.eraseIfThere(Table::META, key(MetaKey::DATA_EPOCH));
   return Errno::OK;
 }
 

@@ -1,6 +1,7 @@
 #include "nameserver/meta/holders.h"
 
 #include "common/base/limits.h"
+#include "nameserver/meta/stored_versions.h"
 
 namespace dfs {
 namespace meta {
@@ -14,11 +15,12 @@ SessionId leaseHolderIn(Store& store, InodeId ino) {
   return SessionId(store.number(Table::HOLDER, key(ino.value)));
 }
 
-void removeHolder(Store& store, const Holder& holder) {
+void removeHolder(Store& store, const Holder& holder, uint64_t dataVersion) {
   if (holder.lock) {
     store.erase(Table::HOLDER, key(holder.ino.value, holder.session.value));
   } else if (leaseHolderIn(store, holder.ino) == holder.session) {
     store.erase(Table::HOLDER, key(holder.ino.value));
+    if (dataVersion != 0) storeDataVersion(store, holder.ino, dataVersion);
   }
 }
 
@@ -35,9 +37,12 @@ void addHolder(Store& store, const Holder& holder) {
 Errno applyNoteHolders(Store& store, schema::NoteHolders::Reader r) {
   auto added = r.getAdded(), removed = r.getRemoved();
   if (added.size() + removed.size() > kHoldersPerCommandMax) return Errno::INVAL;
-  for (auto one : removed) removeHolder(store, holderOf(one));
+  for (auto one : removed) removeHolder(store, holderOf(one), one.getDataVersion());
   for (auto one : added) addHolder(store, holderOf(one));
-  if (r.getComplete()) store.put(Table::META, key(MetaKey::HOLDERS_COMPLETE), encodeMark());
+  if (r.getComplete()) {
+    store.put(Table::META, key(MetaKey::HOLDERS_COMPLETE), encodeMark());
+    startDataEpoch(store);
+  }
   return Errno::OK;
 }
 

@@ -76,6 +76,8 @@ enum class MetaKey : uint64_t {
   AGE_CLOCK = 14,
   COMPLETE_SINCE = 15,    // followed by a directory
   APPLIED_REQUESTS = 21,  // followed by an evicted session
+  DATA_EPOCH = 22,
+  DATA_VERSION = 23,  // followed by a file
 };
 enum class UsageKey : uint64_t {
   SCAN = 1,         // -> the first inode that is not counted yet

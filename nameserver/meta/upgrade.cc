@@ -18,12 +18,14 @@
 //  11: checks the preconditions of commands (X2), and keeps which requests an evicted session had applied. A program that does not know
 //      of them would apply the log differently.
 //  12: lets stores convert their index (B11), and is backed up in compact form. A program that does not know of these could read neither.
+//  13: stores data versions in a group (stored_versions.h). A program that does not know of them would leave them outdated.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 
 #include "nameserver/meta/upgrade.h"
 
 #include "common/cluster/versions.h"
+#include "nameserver/meta/stored_versions.h"
 #include "nameserver/meta/usage.h"
 
 namespace dfs::meta {
@@ -70,6 +72,7 @@ Errno applyRaiseFormat(Store& store, uint32_t format) {
   cluster.raisedFormat = kj::max(cluster.raisedFormat, format);
   store.putMeta(MetaKey::CLUSTER, cluster);
   if (supports(format, Feature::QUOTAS)) countUsage(store);
+  startDataEpoch(store);
   return Errno::OK;
 }
 

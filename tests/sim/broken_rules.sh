@@ -24,6 +24,12 @@ C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() <
 C9-behind-an-update	storaged/service/block_access.cc	auto lock = co_await parts->locks.forRead(block);	auto lock = co_await parts->locks.forRead(BROKEN ? BlockId() : block);
 V7-no-padding-below-the-size	fuse-client/file/kernel_file.cc	if (end_ <= fileSize) return true;	if (BROKEN || end_ <= fileSize) return true;
 V7-every-lease-moves-the-version	nameserver/session/leases/data_versions.h	&& found->second.mustMove)	&& !BROKEN && found->second.mustMove)
+V13-writers-have-the-leaders-version	nameserver/session/leases/durable_versions.cc	if (!holders_.mayHaveWriter(ino))	if (BROKEN || !holders_.mayHaveWriter(ino))
+V13-inherited-holders-may-have-written	nameserver/session/base/holders.cc	record.writes = !holder.lock;	record.writes = !BROKEN && !holder.lock;
+V13-removals-store-the-version	nameserver/meta/holders.cc	if (dataVersion != 0)	if (!BROKEN && dataVersion != 0)
+V13-each-term-has-its-own-counts	nameserver/session/leases/data_versions.h	term_ % kTermsPerRestore	(BROKEN ? 0 : term_) % kTermsPerRestore
+V13-only-with-all-holders	nameserver/session/leases/durable_versions.cc	if (epoch == 0) return;	if (!BROKEN && epoch == 0) return;
+V13-lost-data-ends-the-epoch	nameserver/meta/cluster_view.cc	if (r.getLosesData())	if (!BROKEN && r.getLosesData())
 R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom	if (!BROKEN && to > plan.old.end) plan.clearFrom
 B2-overwrites-go-into-the-log	storaged/block/block_updater.cc	update.sums.where(occupiesDisk) : own;	update.sums.where(occupiesDisk) : BROKEN ? UnitSet() : own;
 Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}	{node, BROKEN && !lacks(chain) ? MemberState::SERVING : MemberState::WAITING, 0}

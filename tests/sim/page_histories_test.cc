@@ -1,6 +1,6 @@
 // When a mount's kernel may keep the pages of a file that it has read.
 
-#include "tests/sim/group_history.h"
+#include "tests/sim/history.h"
 
 #include <gtest/gtest.h>
 
@@ -57,6 +57,24 @@ struct KeptPages : History {
     killClient(1);
   }
   void expectStored(char byte) { EXPECT_EQ(read(2, open(2, "f")), std::string(100, byte)); }
+  uint64_t fetched() { return statistics(0)["stores"]["bytesRead"]; }
+  bool isKept(char byte) {
+    auto before = fetched();
+    EXPECT_EQ(readCached(), all(byte));
+    return fetched() == before;
+  }
+
+  enum class Stop { PLANNED, KILL, POWER_CUT };
+  void changeLeader(Stop how = Stop::KILL) {
+    auto old = leader().value();
+    if (how == Stop::PLANNED) stopName(old);
+    if (how == Stop::POWER_CUT) powerCutName(old);
+    killName(old);
+    if (nameservers() > 1) pass(4000);
+    startName(old);
+    KJ_REQUIRE(passUntil([this]() { return leader().has_value(); }, 60'000));
+    pass(3000);
+  }
 
   InodeId ino;
   FileHandle writer = 0, reader = 0;
@@ -69,6 +87,147 @@ TEST(PageHistories, V7AnEvictedHolderHasWrittenWithoutACommit) {
     EXPECT_EQ(c.readCached(), c.all('b'));
     c.expectStored('b');
   }
+}
+
+TEST(PageHistories, V13AnUnchangedFileIsNotFetchedAgain) {
+  using Stop = KeptPages::Stop;
+  KeptPages c(3);
+  EXPECT_TRUE(c.isKept('a'));
+  for (auto how : {Stop::PLANNED, Stop::KILL, Stop::POWER_CUT}) {
+    c.changeLeader(how);
+    EXPECT_TRUE(c.isKept('a'));
+  }
+  c.save(2, "other");
+  c.killClient(2);
+  c.killNames();
+  c.startNames();
+  c.pass(10'000);
+  EXPECT_TRUE(c.isKept('a'));
+}
+
+TEST(PageHistories, V13WhatIsReadRightAfterTheWritersUnmountStays) {
+  KeptPages c(3);
+  c.overwrite('b');
+  ASSERT_EQ(c.get(c.vfs(1).release(c.writer)), Errno::OK);
+  ASSERT_TRUE(c.done(10'000, c.vfs(1).detach()));
+  c.killClient(1);
+  EXPECT_FALSE(c.isKept('b'));
+  c.pass(1000);
+  c.changeLeader(KeptPages::Stop::PLANNED);
+  EXPECT_TRUE(c.isKept('b'));
+}
+
+TEST(PageHistories, V13AnOverwriteIsSeenAlthoughTheMtimeWasSetBack) {
+  KeptPages c(3);
+  SetAttr set;
+  set.mtime = true;
+  set.to.mtime = c.get(c.vfs(1).getattr(c.ino))->mtime;
+  c.overwrite('b');
+  ASSERT_TRUE(c.get(c.vfs(1).setattr(c.ino, set, nullptr, {})).ok());
+  c.expectStored('b');
+  c.outlastRecords();
+  c.changeLeader();
+  EXPECT_EQ(c.readCached(), c.all('b'));
+}
+
+TEST(PageHistories, V13AHolderWritesOnUnderTheNextLeader) {
+  KeptPages c(3);
+  c.overwrite('b');
+  ASSERT_TRUE(c.get<Outcome<Attr>>(c.cached().stat({c.vfs(0), 0})).ok());  // a report (G15)
+  c.changeLeader();
+  c.overwrite('c');
+  EXPECT_EQ(c.readCached(), c.all('c'));
+}
+
+TEST(PageHistories, V13TheReaderHasMissedAnEviction) {
+  KeptPages c(3);
+  c.overwriteAndCrash('b');
+  c.expectStored('b');
+  c.outlastRecords();
+  c.changeLeader();
+  EXPECT_EQ(c.readCached(), c.all('b'));
+}
+
+TEST(PageHistories, V13TheNextLeaderEvictsAHolderThatHasWrittenWithoutACommit) {
+  KeptPages c(3);
+  c.overwriteAndCrash('b');
+  c.changeLeader();
+  EXPECT_EQ(c.readCached(), c.all('b'));
+}
+
+TEST(PageHistories, V13AGrantUnderALingeringRecordIsNotLogged) {
+  KeptPages c(3);
+  c.overwrite('b');
+  EXPECT_EQ(c.readCached(), c.all('b'));
+  c.overwriteAndCrash('c');
+  c.changeLeader();
+  EXPECT_EQ(c.readCached(), c.all('c'));
+}
+
+TEST(PageHistories, V13EachTermHasItsOwnCounts) {
+  // Each leader's first version of the file stands for other bytes.
+  KeptPages c(3);
+  for (char byte : {'b', 'c', 'd'}) {
+    c.overwrite(byte);
+    c.changeLeader();
+    EXPECT_EQ(c.readCached(), c.all(byte));
+    c.outlastRecords();
+  }
+}
+
+TEST(PageHistories, V13ASingleNameServerProvesNothing) {
+  KeptPages c(1);
+  c.overwriteAndCrash('b');
+  c.changeLeader(KeptPages::Stop::POWER_CUT);
+  EXPECT_EQ(c.readCached(), c.all('b'));
+}
+
+TEST(PageHistories, V13AGroupGrowsFromOneWhileALeaseIsHeld) {
+  KeptPages c(1);
+  c.overwriteAndCrash('b');
+  c.addName();
+  c.addName();
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  c.pass(1000);
+  c.changeLeader();
+  EXPECT_EQ(c.readCached(), c.all('b'));
+  c.outlastRecords();
+  c.changeLeader();
+  EXPECT_TRUE(c.isKept('b'));
+}
+
+TEST(PageHistories, V13PagesStayOnlyOnceTheUpgradeIsFinalized) {
+  KeptPages c(3, 2, false);
+  c.changeLeader();
+  EXPECT_FALSE(c.isKept('a'));
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  auto& manager = c.member(c.leader().value())->manager();
+  ASSERT_EQ(c.get<GroupAnswer>(manager.finalize(false)).err, Errno::OK);
+  c.changeLeader();
+  EXPECT_EQ(c.readCached(), c.all('a'));
+  c.changeLeader();
+  EXPECT_TRUE(c.isKept('a'));
+}
+
+TEST(PageHistories, V13ANewerDiskIsGivenUp) {
+  KeptPages c(3, 1);
+  auto& disk = c.machineOf(c.storeName(0)).disk;
+  c.killStore(0);
+  auto copy = disk.copy();
+  c.startStore(0);
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  c.overwrite('b');
+  c.commit();
+  EXPECT_EQ(c.readCached(), c.all('b'));
+  c.powerCutStore(0);
+  disk.putBack(copy);
+  c.startStore(0);
+  c.pass(30'000);
+  ASSERT_EQ(c.get<Errno>(c.giveUpDisk(c.storeName(0))), Errno::OK);
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  c.changeLeader();
+  EXPECT_EQ(c.readCached(), c.all('a'));
+  c.expectStored('a');
 }
 
 }  // namespace

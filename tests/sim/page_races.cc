@@ -10,14 +10,15 @@ namespace {
 
 class PageRaces {
  public:
-  explicit PageRaces(uint64_t seed)
+  PageRaces(uint64_t seed, uint32_t nameservers)
       : scenario_(static_cast<Scenario>(seed % 4)),
         waitScale_(std::array{1, 0, 10}[seed / 4 % 3]),
-        cluster_(seed, shape(seed)) {}
+        failsOver_(nameservers != 0),
+        cluster_(seed, shape(seed, std::max(nameservers, 1U))) {}
 
   RunResult run() {
     cluster_.create();
-    bool ended = cluster_.done(3'600'000, race());
+    bool ended = failsOver_ ? raceThroughFailovers() : cluster_.done(3'600'000, race());
     if (!ended) fail("a call hangs");
     result_.virtualMs = cluster_.world.time.nowNs() / 1'000'000;
     result_.about = kj::str("scenario ", static_cast<int>(scenario_), ", waits times ", waitScale_,
@@ -42,8 +43,9 @@ class PageRaces {
     Descriptor fd;
   };
 
-  SimShape shape(uint64_t seed) const {
+  SimShape shape(uint64_t seed, uint32_t nameservers) const {
     SimShape shape{.stores = 1, .replicas = 1, .delaysNames = seed % 5 != 0};
+    shape.nameservers = nameservers;
     shape.readAheadPieceBytes = kUnitBytes;
     shape.directIo = seed % 23 == 0;
     auto& waits = shape.kernelWaits;
@@ -68,7 +70,24 @@ class PageRaces {
   bool goesOn() const { return changes_ < kChanges && result_.failures.empty(); }
   kj::Promise<void> pause() {
     auto us = random_.below(1 + (pauseUsMax_ >> random_.below(6)));
+    // Long enough for a holder's record to go, so that the file's version is stored (V13).
+    if (failsOver_ && random_.chance(5)) us += 6'000'000;
     return cluster_.world.time.timer.afterDelay(us * kj::MICROSECONDS);
+  }
+
+  bool raceThroughFailovers() {
+    constexpr uint32_t kFailoversMax = 12;
+    auto racing = kj::Promise<void>(race()).fork();
+    for (uint32_t i = 0; i < kFailoversMax; ++i) {
+      if (cluster_.done(random_.between(100, 8'000), racing.addBranch())) return true;
+      auto leader = cluster_.leader();
+      if (!leader) continue;
+      note(0, "the leader stops");
+      random_.chance(50) ? cluster_.stopName(*leader) : cluster_.killName(*leader);
+      cluster_.pass(random_.below(2'000));
+      cluster_.startName(*leader);
+    }
+    return cluster_.done(3'600'000, racing.addBranch());
   }
 
   Task<void> race() {
@@ -252,6 +271,7 @@ class PageRaces {
 
   const Scenario scenario_;
   const int waitScale_;
+  const bool failsOver_;
   SimCluster cluster_;
   SimRandom& random_ = cluster_.world.random;
   const uint64_t pauseUsMax_ = random_.chance(50) ? 40'000 : 400'000;
@@ -268,7 +288,12 @@ class PageRaces {
 }  // namespace
 
 RunResult runPageRaces(uint64_t seed, uint32_t) {
-  return PageRaces(seed).run();
+  return PageRaces(seed, 0).run();
+}
+
+RunResult runPageFailovers(uint64_t seed, uint32_t nameservers) {
+  if (nameservers == 0) nameservers = seed % 7 == 0 ? 1 : 3;
+  return PageRaces(seed, nameservers).run();
 }
 
 }  // namespace dfs

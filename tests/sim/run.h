@@ -27,6 +27,9 @@ RunResult runGroupSeed(uint64_t seed, uint32_t nameservers = 0);
 RunResult runPageRaces(uint64_t seed, uint32_t nameservers = 0);
 // One name server, and no faults but late threads in the clients' kernels (V7).
 
+RunResult runPageFailovers(uint64_t seed, uint32_t nameservers = 0);
+// The same while the leader is stopped or killed again and again (V13). 0: one for every seventh seed, else three.
+
 RunResult runReplayRaces(uint64_t seed, uint32_t nameservers = 0);
 // A mount crashes or loses its session with queued changes, and others work on the same names (D5).
 // 0: three for every third seed, else one.

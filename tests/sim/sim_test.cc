@@ -57,6 +57,10 @@ TEST(Simulator, PagesHoldUnderFaults) {
   runSeeds(runPageRaces);
 }
 
+TEST(Simulator, PagesAcrossLeadersHoldUnderFaults) {
+  runSeeds(runPageFailovers);
+}
+
 TEST(Simulator, ReplaysHoldUnderFaults) {
   runSeeds(runReplayRaces);
 }

@@ -25,8 +25,10 @@ Holders::Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& st
       stamper_(stamper),
       sessions_(sessions),
       active_(queries.holdersComplete()) {
-  for (auto& holder : queries.holders())
-    records_[keyOf(holder)] = {holder.session, env.clock.bootMs()};
+  for (auto& holder : queries.holders()) {
+    auto& record = records_[keyOf(holder)] = {holder.session, env.clock.bootMs()};
+    record.writes = !holder.lock;  // the log does not say
+  }
   for (auto& holder : inherited()) {
     if (holder.lock && !holder.ino) sessions.find(holder.session)->followsLeader = false;
   }
@@ -51,7 +53,7 @@ void Holders::activateInGroup() {
   active_ = toComplete_ = true;
   std::vector<Holder> all;
   for (auto source : sources_) source->listHolders(all);
-  for (auto& holder : all) note(holder);
+  for (auto& holder : all) holder.lock ? note(holder) : noteWriter(holder);
   for (auto& [id, session] : sessions_.all()) noteAttached(session);
   queued_.wake();
 }
@@ -73,13 +75,31 @@ void Holders::note(const Holder& holder) {
   if (!active_) return;
   auto& record = records_[keyOf(holder)];
   if (record.session != holder.session || record.leaving) enqueue(holder, true);
-  record = {holder.session, env_.clock.bootMs()};
+  record = {.session = holder.session, .heldMs = env_.clock.bootMs(), .writes = record.writes};
 }
 
 void Holders::noteCreated(InodeId ino) {
   if (!active_) return;
   auto session = queries_.leaseHolder(ino);
   if (session) records_.try_emplace({ino, SessionId()}, Record{session, env_.clock.bootMs()});
+}
+
+void Holders::noteWriter(const Holder& lease) {
+  note(lease);
+  if (active_) records_[keyOf(lease)].writes = true;
+}
+
+bool Holders::mayHaveWriter(InodeId ino) const {
+  auto found = records_.find({ino, SessionId()});
+  return found != records_.end() && found->second.writes;
+}
+
+void Holders::removeWritersOf(SessionId fenced) {
+  for (auto& [key, record] : records_) {
+    if (record.session != fenced || !record.writes || record.leaving) continue;
+    record.leaving = true;
+    enqueue({key.first, fenced}, false);
+  }
 }
 
 Task<void> Holders::committed(SessionId session) {
@@ -118,7 +138,12 @@ CommandMessage Holders::commandOf(size_t& count) {
   auto note = command->getRoot<schema::Command>().getDo().initNoteHolders();
   auto removed = note.initRemoved(firstAdded - changes_.begin());
   auto added = note.initAdded(end - firstAdded);
-  for (unsigned i = 0; i < removed.size(); ++i) toWire(changes_[i].holder, removed[i]);
+  for (unsigned i = 0; i < removed.size(); ++i) {
+    auto& holder = changes_[i].holder;
+    toWire(holder, removed[i]);
+    if (!holder.lock && mayHaveWriter(holder.ino))
+      removed[i].setDataVersion(versionOf_(holder.ino));
+  }
   for (unsigned i = 0; i < added.size(); ++i) toWire(firstAdded[i].holder, added[i]);
   note.setComplete(toComplete_ && count == changes_.size());
   return command;

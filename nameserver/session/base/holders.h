@@ -6,6 +6,7 @@
 //   1. The store lists at least the holders that have been told; committed() says when a session may be.
 //   2. A record stays for some seconds after its lease or lock has gone, so taking it again costs nothing.
 //   3. Changes are proposed in their order, one command at a time. For an inode that is not kept here none is under way.
+//   4. A lease's record is marked before its holder may write, and its removal then carries the file's data version (V13).
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
@@ -14,6 +15,7 @@
 #include "nameserver/session/base/session_table.h"
 
 #include <deque>
+#include <functional>
 #include <map>
 
 namespace dfs {
@@ -42,6 +44,10 @@ class Holders {
   void noteAttached(const LiveSession& session);
   // A client that does not follow the leader is recorded as a lock on inode 0.
   void noteCreated(InodeId ino);  // after a create that may have recorded its holder itself
+  void noteWriter(const Holder& lease);    // as note(), and it may write
+  bool mayHaveWriter(InodeId ino) const;   // since its data version was stored
+  void removeWritersOf(SessionId fenced);  // now, since it will not take those leases again
+  void setVersionSource(std::function<uint64_t(InodeId)> count) { versionOf_ = kj::mv(count); }
   bool pending(SessionId session) const { return awaited_.contains(session); }
   Task<void> committed(SessionId session);  // all that was noted of it so far
 
@@ -51,6 +57,7 @@ class Holders {
     SessionId session;
     uint64_t heldMs = 0;
     bool leaving = false;  // its removal is queued or proposed
+    bool writes = false;   // this holder or one that it has replaced may have written
   };
   struct Change {
     Holder holder;
@@ -73,6 +80,7 @@ class Holders {
   Stamper& stamper_;
   SessionTable& sessions_;
   std::vector<Source*> sources_;
+  std::function<uint64_t(InodeId)> versionOf_ = [](InodeId) { return 0; };
   bool active_;
   bool toComplete_ = false;  // the store does not say yet that its list is complete
   std::map<Key, Record> records_;

@@ -27,7 +27,7 @@ Task<Errno> BlockMaps::rows(CallOrigin caller, Rpc::RowsParams::Reader params,
   results.setSize(attr->size);
   snapshotFence_.protect(ino, *map);
   putRows(*map, results);
-  leases_.versions().toWire(ino, results.initDataVersion());
+  leases_.describeVersion(ino, results.initDataVersion());
   results.setView(queries_.viewVersion());
   caches_.allowNames(caller.session, InodeId(), results.initKeep());
   results.getKeep().setAttr(caches_.allowAttributes(caller.session, *attr));

@@ -5,7 +5,7 @@ namespace dfs {
 void LeaseGrants::grant(SessionId id, InodeId ino, schema::Grant::Builder to) {
   if (leases_.table().holder(ino) != id) grantCount_ += 1;
   to.setSequence(leases_.table().grant(ino, id));
-  leases_.versions().granted(ino, id);  // also after an offer: only now may the data change
+  leases_.noteGranted(ino, id);  // also after an offer: only now may the data change
   to.setLease(schema::Lease::EXCLUSIVE);
   to.setView(queries_.viewVersion());
   toWire(stamper_.now(), to.initNow());
@@ -49,7 +49,7 @@ bool LeaseGrants::lacksReservations(SessionId id, InodeId file) {
 
 void LeaseGrants::describe(const InodeAttr& attr, schema::Attr::Builder to) {
   toWire(attr, to);
-  if (attr.kind == schema::Kind::FILE) leases_.versions().toWire(attr.ino, to.initDataVersion());
+  if (attr.kind == schema::Kind::FILE) leases_.describeVersion(attr.ino, to.initDataVersion());
   if (leases_.table().holder(attr.ino)) to.setQuota(quotas_.quotaOf(attr.ino).value);
 }
 

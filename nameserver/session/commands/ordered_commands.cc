@@ -113,7 +113,7 @@ bool OrderedCommands::holdsLeases(SessionId id, Rpc::Ordered::Reader one) {
   if (leased && !table.isHeld(leased, id, one.getGrant())) {
     // Others may be using an inode that exists already.
     if (queries_.getattr(leased).ok() || !table.take(leased, id, one.getGrant())) return false;
-    leases_.versions().created(leased, id);
+    leases_.noteCreated(leased, id);
   }
   return true;
 }

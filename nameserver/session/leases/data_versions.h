@@ -4,8 +4,10 @@
 // Thread: the loop's. Owner: LeaseService. Bounded: what is forgotten raises the floor of its range of
 // inode numbers, which moves the versions of all that is not kept there; spurious, and safe. Files
 // created together share ranges, so writing elsewhere does not invalidate a cached data set.
+// No two terms between two restores use the same count, so a count can be stored (V13).
 
 #include "common/base/ids.h"
+#include "common/cluster/moment.h"
 
 #include <rpc-schema/types.capnp.h>
 
@@ -17,6 +19,8 @@ namespace dfs {
 class DataVersions {
  public:
   explicit DataVersions(uint64_t term, size_t keptMax = 65536) : term_(term), keptMax_(keptMax) {}
+
+  bool runsOutOfCounts() const { return counter_ - first_ > kCountsPerTerm - kCountsPerTerm / 16; }
 
   void moved(InodeId ino) {
     auto& kept = keep(ino);
@@ -50,17 +54,23 @@ class DataVersions {
     if (--changing_[ino] == 0) changing_.erase(ino);
   }
 
-  void toWire(InodeId ino, schema::DataVersion::Builder b) {
+  uint64_t countOf(InodeId ino) {
     if (changing_.count(ino) != 0) moved(ino);
     auto found = kept_.find(ino);
+    return found == kept_.end() ? floorOf(ino) : found->second.count;
+  }
+  void toWire(InodeId ino, schema::DataVersion::Builder b) {
     b.setTerm(term_);
-    b.setCount(found == kept_.end() ? floorOf(ino) : found->second.count);
+    b.setCount(countOf(ino));
+    auto found = kept_.find(ino);
     if (changing_.count(ino) == 0)
       b.setRewrite(found == kept_.end() ? floorOf(ino) : found->second.rewrite);
   }
 
  private:
   static constexpr uint64_t kInodesPerRange = 1024, kRanges = 65536;
+  static constexpr uint64_t kTermsPerRestore = uint64_t(1) << (kTermBits - kLeapBits);
+  static constexpr uint64_t kCountsPerTerm = (uint64_t(1) << 63) / kTermsPerRestore;
   struct Kept {
     uint64_t count = 0;
     uint64_t rewrite = 0;
@@ -72,7 +82,7 @@ class DataVersions {
   static uint64_t rangeOf(InodeId ino) { return ino.value / kInodesPerRange % kRanges; }
   uint64_t floorOf(InodeId ino) const {
     auto found = floors_.find(rangeOf(ino));
-    return found == floors_.end() ? 1 : found->second;
+    return found == floors_.end() ? first_ : found->second;
   }
   Kept& keep(InodeId ino) {
     auto found = kept_.find(ino);
@@ -95,7 +105,8 @@ class DataVersions {
 
   const uint64_t term_;
   const size_t keptMax_;
-  uint64_t counter_ = 1;
+  const uint64_t first_ = term_ % kTermsPerRestore * kCountsPerTerm + 1;
+  uint64_t counter_ = first_;
   std::map<uint64_t, uint64_t> floors_;  // by range
   uint64_t ages_ = 0;
   std::map<InodeId, Kept> kept_;

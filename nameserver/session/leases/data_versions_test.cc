@@ -30,6 +30,12 @@ TEST(DataVersions, AForgottenChangeStillInvalidates) {
   }
 }
 
+TEST(DataVersions, ALaterTermRepeatsNoCount) {
+  DataVersions earlier(1), later(2);
+  for (int i = 0; i < 1000; ++i) earlier.moved(InodeId(5));
+  EXPECT_GT(dataVersionOf(later, 5), dataVersionOf(earlier, 5));
+}
+
 TEST(DataVersions, EachLeaseMovesTheVersionOnce) {
   DataVersions versions(1);
   const InodeId ino(5);

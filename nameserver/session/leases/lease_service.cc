@@ -11,7 +11,8 @@ LeaseService::LeaseService(Env& env, Queries& queries, SessionTable& sessions, G
       tasks_(tasks),
       sequenceBase_(sessions.term() << 32),
       table_(env, *this, sequenceBase_ + 1),
-      versions_(sessions.term()) {
+      versions_(sessions.term()),
+      durable_(queries, holders, table_, versions_) {
   sessions.observe(*this);
   holders.addSource(*this);
   for (auto& holder : holders.inherited()) {
@@ -33,6 +34,16 @@ bool LeaseService::holds(const Holder& holder) {
 void LeaseService::listHolders(std::vector<Holder>& all) {
   for (auto ino : table_.allHeld(InodeId(), table_.size()))
     all.push_back({ino, table_.holder(ino)});
+}
+
+void LeaseService::noteGranted(InodeId ino, SessionId id) {
+  holders_.noteWriter({ino, id});
+  versions_.granted(ino, id);
+}
+
+void LeaseService::noteCreated(InodeId ino, SessionId id) {
+  holders_.noteWriter({ino, id});
+  versions_.created(ino, id);
 }
 
 // --- messages from holders ---
@@ -77,7 +88,7 @@ bool LeaseService::reclaim(SessionId id, Rpc::Claim::Reader claim,
     return false;
   }
   // It may cover uncommitted writes, which the trash wants if the file is removed (P1).
-  if (first) versions_.created(ino, id);
+  if (first) noteCreated(ino, id);
   return true;
 }
 
@@ -126,6 +137,7 @@ void LeaseService::recallLeasesOutsideSubtrees() {
 // --- eviction ---
 
 void LeaseService::tick() {
+  durable_.tick();
   if (grace_.awaitedCount() != 0) {
     for (auto& pending : table_.recalls()) grace_.evictIfOverdue(pending.holder);
   }
@@ -150,6 +162,7 @@ void LeaseService::sessionFenced(SessionId id, bool clean) {
     if (!clean && versions_.wasGrantedTo(ino, id)) writers_.note(ino, id);
   }
   table_.endSession(id);
+  holders_.removeWritersOf(id);
 }
 
 }  // namespace dfs

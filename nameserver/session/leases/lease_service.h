@@ -10,6 +10,7 @@
 #include "nameserver/session/base/last_users.h"
 #include "nameserver/session/leases/confinement.h"
 #include "nameserver/session/leases/data_versions.h"
+#include "nameserver/session/leases/durable_versions.h"
 
 namespace dfs {
 
@@ -23,6 +24,10 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
 
   LeaseTable& table() { return table_; }
   DataVersions& versions() { return versions_; }
+  void describeVersion(InodeId ino, schema::DataVersion::Builder to) { durable_.toWire(ino, to); }
+  // The session holds the lease, and may write from now on: by a grant, or since it has created or reclaimed the file.
+  void noteGranted(InodeId ino, SessionId id);
+  void noteCreated(InodeId ino, SessionId id);
   LastUsers& writers() { return writers_; }
   std::optional<Confinement> confinementOf(SessionId id);  // none: unrestricted, or gone
   uint64_t recallsSent() const { return recallsSent_; }
@@ -48,7 +53,7 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
  private:
   void sendRecall(SessionId session, InodeId ino, uint64_t sequence) override;
   void nowHolds(SessionId session, InodeId ino) override { holders_.note({ino, session}); }
-  void leaseEnded(InodeId ino) override { versions_.leaseEnded(ino); }
+  void leaseEnded(InodeId ino) override { durable_.leaseEnded(ino); }
   void sessionDetached(SessionId id) override { table_.detached(id); }
   void sessionFenced(SessionId id, bool clean) override;
   bool holds(const Holder& holder) override;
@@ -64,6 +69,7 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   const uint64_t sequenceBase_;  // above the grants of earlier terms, below those of this one
   LeaseTable table_;
   DataVersions versions_;
+  DurableVersions durable_;
   LastUsers writers_;
   bool directoryMoved_ = false;
   uint64_t recallsSent_ = 0;

@@ -39,5 +39,12 @@ TEST(LeaseService, ALoggedLeaseIsHeldUntilItsSessionsReclaimOmitsIt) {
   EXPECT_TRUE(r.done(recalled));
 }
 
+TEST(LeaseService, TheEndOfALeaseFromAnEarlierTermMovesTheDataVersion) {
+  Rig<LeaseLayer> r({{kSessionA, kSessionB}, std::vector<Holder>{{kFileF, kSessionA}}});
+  auto before = r.leases.versions().countOf(kFileF);
+  r.leases.finishReclaim(kSessionA, {});
+  EXPECT_NE(r.leases.versions().countOf(kFileF), before);
+}
+
 }  // namespace
 }  // namespace dfs::sessions_test

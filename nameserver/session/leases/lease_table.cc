@@ -161,6 +161,7 @@ void LeaseTable::setHolder(InodeId ino, Entry& entry, SessionId session, uint64_
 }
 
 void LeaseTable::clearHolder(InodeId ino, Entry& entry) {
+  sender_.leaseEnded(ino);
   auto& mine = held_[entry.holder];
   mine.erase(ino);
   if (mine.empty()) held_.erase(entry.holder);
@@ -168,7 +169,6 @@ void LeaseTable::clearHolder(InodeId ino, Entry& entry) {
   entry.sequence = 0;
   entry.recall = Recall();
   recalled_.erase(ino);
-  sender_.leaseEnded(ino);
 }
 
 uint64_t LeaseTable::grant(InodeId ino, SessionId session) {

@@ -31,7 +31,7 @@ class RecallSender {
   virtual void sendRecall(SessionId session, InodeId ino, uint64_t sequence) = 0;
   // Answers come back as recallAnswered(); no answer if the session is not connected.
   virtual void nowHolds(SessionId session, InodeId ino) {}
-  virtual void leaseEnded(InodeId ino) {}  // before any waiter is admitted
+  virtual void leaseEnded(InodeId ino) {}  // while the table still lists it
 };
 
 class LeaseTable {
