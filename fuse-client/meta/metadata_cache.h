@@ -112,7 +112,9 @@ class MetadataCache {
   // For how many ms it may go by that name; ino 0: by its absence. In an answer that is written at once. mayEnd: as KernelNames::give.
   bool isAttributes(InodeId ino, const Time& ctime);
   // Those of the last change: the kernel may go by them.
-  bool valid() { return clock_.bootMs() < untilMs_; }  // it may answer now (M2)
+  bool valid() { return !isSuspended_ && clock_.bootMs() < untilMs_; }  // it may answer now (M2)
+  void setSuspended(bool on) { isSuspended_ = on; }
+  // While the name server lacks acknowledged changes that no Change stands for (D5).
   uint64_t rightEndsMs() const { return untilMs_; }
   uint64_t snapshotGeneration() { return valid() ? snapshotGeneration_ : 0; }
   // Changes when kAllSnapshots is invalidated. 0: nothing may be served now.
@@ -215,6 +217,7 @@ class MetadataCache {
   size_t rowGroups_ = 0;  // of all inodes, without their first
   size_t xattrBytes_ = 0;
   uint64_t untilMs_ = 0;
+  bool isSuspended_ = false;
   uint64_t snapshotGeneration_ = 1;
   uint64_t heard_ = 0;    // Keep.count of the last change that this mount knows of
   uint64_t dropped_ = 0;  // of the last drop

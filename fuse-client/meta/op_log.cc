@@ -209,7 +209,9 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
 
 Task<void> OpLog::runReplay(Replay replay, std::vector<LoggedCommand> commands) {
   replaying_ = true;
+  cache_.setSuspended(true);
   ReplayResult result;
+  KJ_DEFER(cache_.setSuspended(false));
   KJ_DEFER(losses_ += !result.isComplete; replaying_ = false; record(); moved_.wake());
   result = co_await replay(kj::mv(commands));
   unprotected_ = kj::mv(result.unprotected);

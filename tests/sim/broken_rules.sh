@@ -15,7 +15,7 @@ rules() {
   cat <<'R'
 M1-told-before-it-changes	nameserver/session/leases/watches.cc	change->forgotten_ = kj::joinPromises(drops.finish());	if (BROKEN) tasks_.add(kj::joinPromises(drops.finish())); else change->forgotten_ = kj::joinPromises(drops.finish());
 M1-prefetched-file-unchanged	fuse-client/file/file_prefetch.cc	return file->since == piece.file.since	return (BROKEN || file->since == piece.file.since)
-M2-three-seconds	fuse-client/meta/metadata_cache.h	return clock_.bootMs() < untilMs_;	return BROKEN ? untilMs_ != 0 : clock_.bootMs() < untilMs_;
+M2-three-seconds	fuse-client/meta/metadata_cache.h	&& clock_.bootMs() < untilMs_;	&& (BROKEN ? untilMs_ != 0 : clock_.bootMs() < untilMs_);
 M10-read-ahead-of-one-version	fuse-client/file/read_ahead.cc	if (streams.version != request.version)	if (!BROKEN && streams.version != request.version)
 M13-ahead-of-no-holder	nameserver/session/calls/listing_replies.cc	if (isBusy ||	if ((!BROKEN && isBusy) ||
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ &&	return (BROKEN || keep.getCount() >= heard_) &&

@@ -59,6 +59,23 @@ struct Returning : History {
     pass(15'000);
   }
 
+  void expectWhileComingBack(InodeId directory, const std::string& name, Errno expected) {
+    // Begins a lookup in each of the first milliseconds of the new session.
+    unisolate(clientName(0));
+    std::vector<kj::Promise<Outcome<Attr>>> lookups;
+    for (int ms = 0; ms < 30'000 && lookups.size() < 50; ++ms) {
+      pass(1);
+      if (statistics(0)["name"]["attached"] == true)
+        lookups.push_back(vfs(0).lookup(directory, name).eagerlyEvaluate(nullptr));
+    }
+    ASSERT_EQ(lookups.size(), 50U);
+    for (auto& lookup : lookups) EXPECT_EQ(get(kj::mv(lookup)).err(), expected);
+  }
+  void makeLinks(InodeId directory, int count) {
+    for (int n = 0; n < count; ++n)
+      KJ_REQUIRE(get(vfs(0).symlink(directory, std::to_string(n), "target", {})).ok());
+  }
+
   // As the other client sees it.
   Outcome<Attr> look(const std::string& name) { return get(vfs(1).lookup(home, name)); }
   FileHandle other(InodeId ino) { return get(vfs(1).open(ino, O_RDWR, {}))->handle; }
@@ -236,6 +253,30 @@ TEST(RecoveryHistories, D5AnUnansweredCreationDoesNotUndoARemoval) {
   c.pass(10'000);  // until the inode is freed
   c.comeBack();
   EXPECT_EQ(c.text("job"), "absent");
+}
+
+TEST(RecoveryHistories, D5NoStateBetweenTwoStepsOfAReplayIsShown) {
+  Returning c;
+  c.isolate(c.clientName(0));
+  auto directory = c.get(c.vfs(0).mkdir(c.home, "new", 0755, {}))->ino;
+  c.makeLinks(directory, 20);
+  c.leave();
+  c.expectWhileComingBack(directory, "19", Errno::OK);
+}
+
+TEST(RecoveryHistories, D5AListingThatOvertakesTheReplayBringsNoNameBack) {
+  Returning c;
+  c.makeLinks(c.home, 20);
+  ASSERT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
+  auto handle = *c.get(c.vfs(0).opendir(c.home));
+  c.isolate(c.clientName(0));
+  auto listing = c.vfs(0).readdir(c.home, handle, 2, 100, true).eagerlyEvaluate(nullptr);
+  c.pass(1);
+  for (int n = 0; n < 20; ++n)
+    ASSERT_EQ(c.get(c.vfs(0).unlink(c.home, std::to_string(n), {})), Errno::OK);
+  c.leave();
+  c.expectWhileComingBack(c.home, "19", Errno::NO_ENT);
+  EXPECT_TRUE(c.get(kj::mv(listing)).ok());
 }
 
 TEST(RecoveryHistories, X2AnUnsentRemovalSparesAnOverwriteThatOnlyFdatasyncHasSaved) {
