@@ -132,6 +132,35 @@ TEST(ListingHistories, D6ALeaseThatComesWithAListingAndForAWriteIsReturnedWithTh
   EXPECT_EQ(c.get(c.vfs(0).getattr(file))->size, 4U);
 }
 
+TEST(ListingHistories, D6ARetriedCreateDoesNotReturnTheLeaseThatAListingHasBrought) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    SCOPED_TRACE(seed);
+    TreeWalks c(1, seed);
+    c.makeTree(0, 0, 2);
+    ASSERT_EQ(c.get(c.vfs(1).unlink(c.home, "f1", {})), Errno::OK);  // brings the lease
+    auto handle = *c.get(c.vfs(1).opendir(c.home));
+    c.world.network.cut("names", c.clientName(1));
+    auto making =
+        c.vfs(1).mknod(c.home, "new", schema::Kind::FILE, 0644, 0, {}).eagerlyEvaluate(nullptr);
+    auto listing = c.vfs(1).readdir(c.home, handle, 2, 100, true).eagerlyEvaluate(nullptr);
+    c.pass(7'000);  // it gives up the connection, and both replies
+    c.killNames();
+    c.world.network.heal("names", c.clientName(1));
+    c.startNames();
+    auto made = c.get(kj::mv(making));
+    ASSERT_TRUE(made.ok());
+    ASSERT_TRUE(c.get(kj::mv(listing)).ok());
+    c.pass(2'000);
+    ASSERT_TRUE(c.get(c.vfs(1).getattr(made->ino)).ok());
+    SetAttr set;
+    set.mode = true;
+    set.to.mode = 0600;
+    ASSERT_TRUE(c.get(c.vfs(1).setattr(made->ino, set, nullptr, {})).ok());
+    EXPECT_EQ(c.get(c.vfs(1).fsync(c.home, false)), Errno::OK);
+    EXPECT_EQ(c.get(c.vfs(0).getattr(made->ino))->mode, 0600U);
+  }
+}
+
 TEST(ListingHistories, M6PagesDoNotFollowTheKernelsBuffer) {
   TreeWalks c;
   c.makeTree(0, 0, 2'500);

@@ -210,7 +210,7 @@ uint64_t LeaseTable::offer(InodeId ino, SessionId session) {
 bool LeaseTable::mayGrant(InodeId ino, SessionId session) {
   auto entry = find(ino);
   if (entry == nullptr) return true;
-  if (entry->holder) return entry->holder == session;
+  if (entry->holder) return entry->holder == session && !entry->acknowledged;
   return entry->waiters.empty() && !blocked(*entry, session, Kind::GRANT);
 }
 

@@ -85,7 +85,8 @@ class LeaseTable {
   // or it is contended.
   bool isHeld(InodeId ino, SessionId session, uint64_t sequence) { return heldExactly(ino, session, sequence) != nullptr; }
   bool mayGrant(InodeId ino, SessionId session);
-  // At once and without a recall: nobody else holds, uses or waits for it.
+  // At once and without a recall: nobody else holds, uses or waits for it. Not a grant that the session has already, as from an
+  // offer: it would keep that in two places, and go on using it after one of them has released it.
   bool heldByOther(InodeId ino, SessionId session);
   // Or about to be.
   bool isContended(InodeId ino) const { return contention_.contains(ino); }
