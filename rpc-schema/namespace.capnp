@@ -31,7 +31,7 @@ interface NameServer {
   attach @0 (session :UInt64, fresh :Bool, callback :Callback, host :Text, what :Text,
              version :UInt32, heard :T.Moment, remembers :UInt64, cluster :T.Uuid, names :Names,
              ownsDirectories :Bool, followsLeader :Bool, isCommand :Bool, reservesQuota :Bool,
-             chargesHoles :Bool, programVersion :Text, recoveries :UInt32)
+             chargesHoles :Bool, programVersion :Text, recoveries :UInt32, predictsRestrictions :Bool)
       -> (err :T.Errno, attach :UInt64, session :Session, leaseMs :UInt32, claimsWanted :Bool,
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
@@ -57,6 +57,7 @@ interface NameServer {
   # chargesHoles: it also reserves for writes into holes within blocks (Q8).
   # programVersion: of a mount, for `dfs upgrade status`; older ones send none.
   # recoveries: the crashes that this mount has survived; it may use what an earlier session did (U8).
+  # predictsRestrictions: its predictions follow `restrictions` (A22). Otherwise a restricted client gets no takesOrdered.
   # restrictions: of the caller's machine, empty if it has none; absent: the caller has no key.
 
   died @1 (session :UInt64) -> (err :T.Errno);

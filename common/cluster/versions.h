@@ -50,6 +50,7 @@ enum class Feature : uint8_t {
   COMPACT_BACKUPS,
   STORE_TREE_INDEX,
   STORED_DATA_VERSIONS,
+  RESTRICTED_WRITE_BEHIND,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -81,6 +82,7 @@ constexpr uint32_t firstFormatWith(Feature feature) {
     case Feature::STORE_TREE_INDEX:
       return 12;
     case Feature::STORED_DATA_VERSIONS:
+    case Feature::RESTRICTED_WRITE_BEHIND:
       return 13;
   }
   return UINT32_MAX;

@@ -51,9 +51,9 @@ class MethodTable {
                           "readdirAt", "versions", "deleted",  "purge",      "keeping", "lastUse"});
     add<schema::Session>(
         members, {"usage", "quotas", "setQuota", "reserve", "snapshots", "changeSnapshots", "diff",
-                  "offsite", "changeOffsite", "settings", "takeOver", "listTrees"});
-    add<schema::Session>(clients,
-                         {"applyInOrder", "appliedRequests", "delegateLocks", "returnLocks"});
+                  "offsite", "changeOffsite", "settings", "takeOver", "listTrees", "applyInOrder",
+                  "appliedRequests"});
+    add<schema::Session>(clients, {"delegateLocks", "returnLocks"});
     add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks"});
     add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "blockPaths", "settle"});
     add<schema::Admin>(commands, {"giveUpDisk", "order", "discard", "dump", "backUp"});

@@ -37,6 +37,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "NameServer", "attach died"},
     {Access::RESTRICTED, "Session", "usage quotas setQuota reserve snapshots changeSnapshots"},
     {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings takeOver listTrees"},
+    {Access::RESTRICTED, "Session", "applyInOrder appliedRequests"},
     {Access::RESTRICTED, "Session",
      "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
      "unpin "
@@ -47,7 +48,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "StorageDaemon", "read write sync readSmall writeSmall update"},
     {Access::CLIENT, "NameDoor", "admin"},
     {Access::CLIENT, "Admin", "status view resolve rows paths locks"},
-    {Access::CLIENT, "Session", "applyInOrder appliedRequests delegateLocks returnLocks"},
+    {Access::CLIENT, "Session", "delegateLocks returnLocks"},
     {Access::CLIENT, "StoreDoor", "via"},
     {Access::SERVER, "NameDoor", "registry raft relayed"},
     {Access::SERVER, "Security", "invite revoke status prepare close rotate phrase token rename"},

@@ -2,9 +2,11 @@
 
 #include "common/base/limits.h"
 #include "common/posix/file_time.h"
+#include "common/posix/restricted_commands.h"
 #include "common/posix/xattr.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace dfs {
 namespace {
@@ -75,9 +77,18 @@ Prediction newAnswer(InodeId about) {
 
 }  // namespace
 
-kj::Maybe<Prediction> Predictor::answer(schema::Command::Builder command, Time now, const NewInode& next) {
-  auto by = rightsOf(command.asReader().getCredentials());
+kj::Maybe<Prediction> Predictor::answer(schema::Command::Builder command, Time now,
+                                        const NewInode& next, const Restrictions& restrictions) {
+  auto credentials = command.asReader().getCredentials();
   auto what = command.asReader().getDo();
+  std::optional<capnp::MallocMessageBuilder> mapped;
+  if (restrictions.any()) {
+    if (!restrictedMayQueue(what)) return nullptr;
+    mapped.emplace(kAnswerWords).setRoot(credentials);
+    mapCredentials(restrictions, mapped->getRoot<schema::Credentials>());
+    credentials = mapped->getRoot<schema::Credentials>().asReader();
+  }
+  auto by = rightsOf(credentials);
   if (by.groups.size() > kGroupsMax) return nullptr;
   kj::Maybe<Prediction> known;
   if (what.isCreate()) known = create(by, what.getCreate(), now, next);

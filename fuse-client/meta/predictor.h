@@ -4,6 +4,7 @@
 //
 // Thread: the loop's. Owner: WriteBehind. The rules themselves are those of the name server (common/posix/inode_rules.h).
 
+#include "common/base/identity.h"
 #include "common/posix/acl.h"
 #include "common/posix/inode_rules.h"
 #include "fuse-client/meta/metadata_cache.h"
@@ -38,8 +39,9 @@ class Predictor {
   // holds: the session has the inode to itself, and nobody waits for it.
   KJ_DISALLOW_COPY(Predictor);
 
-  kj::Maybe<Prediction> answer(schema::Command::Builder command, Time now, const NewInode& next);
-  // Gives the command its time. next.ino is 0: none can be made.
+  kj::Maybe<Prediction> answer(schema::Command::Builder command, Time now, const NewInode& next,
+                               const Restrictions& restrictions);
+  // Gives the command its time. next.ino is 0: none can be made. restrictions: of this machine (A22).
 
  private:
   kj::Maybe<Prediction> create(const Rights& by, schema::Create::Reader r, Time& now, const NewInode& next);

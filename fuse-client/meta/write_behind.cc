@@ -55,7 +55,7 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
   auto command = message->getRoot<schema::Command>();
   auto what = command.getDo();
   auto known = predictor_.answer(command, session_.clock().wallTime(),
-                                 numbersLeft_ > 0 ? next_ : NewInode());
+                                 numbersLeft_ > 0 ? next_ : NewInode(), session_.restrictions());
   if (known == nullptr) {
     bool lacksNumber = what.isCreate() && numbersLeft_ == 0 &&
                        leases_.isExclusive(InodeId(what.getCreate().getParent()));

@@ -198,6 +198,7 @@ Task<bool> Session::attachOnce() {
   request.setIsCommand(options_.isCommand);
   request.setReservesQuota(true);
   request.setChargesHoles(true);
+  request.setPredictsRestrictions(true);
   request.setRecoveries(recoveries_);
   if (!options_.programVersion.empty()) request.setProgramVersion(options_.programVersion.c_str());
   // For people; of a long path its end says more.

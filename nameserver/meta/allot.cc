@@ -130,6 +130,11 @@ Outcome<InodeId> checkReplayedNumber(Store& store, InodeId wanted) {
   return wanted;
 }
 
+bool isUnusedNumberOf(Store& store, SessionId session, InodeId ino) {
+  KJ_IF_MAYBE(held, rangeOfInode(store, ino)) return held->range.session == session;
+  return false;
+}
+
 void useInodeNumber(Store& store, InodeId ino) {
   auto next = store.next();
   if (ino.value >= next.inode) {

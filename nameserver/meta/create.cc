@@ -3,6 +3,7 @@
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/quota.h"
+#include "nameserver/meta/spare_inodes.h"
 #include "nameserver/meta/subtree.h"
 
 #include <algorithm>
@@ -149,9 +150,11 @@ Errno applyCreate(Context& c, schema::Create::Reader r, Answer& out) {
   InodeId wanted(r.getIno());
   auto ino = r.getReplayed() ? checkReplayedNumber(c.store, wanted) : checkInodeNumber(c, wanted);
   if (!ino.ok()) return ino.err();
+  if (r.getReplayed() && !mayReplayInode(c.store, c.client, *ino)) return Errno::INVAL;
   auto cookie = c.store.freeCookie(parent->ino, name);
   if (!cookie.ok()) return cookie.err();
 
+  if (r.getReplayed()) spendSpareInode(c.store, c.client, *ino);
   useInodeNumber(c.store, *ino);
   addNew(c, r, *ino, *parent);
   beginName(c, parent->ino, *cookie, {*ino, r.getKind(), textOf(name)});

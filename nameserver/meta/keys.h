@@ -78,6 +78,7 @@ enum class MetaKey : uint64_t {
   APPLIED_REQUESTS = 21,  // followed by an evicted session
   DATA_EPOCH = 22,
   DATA_VERSION = 23,  // followed by a file
+  SPARE_INODES = 24,  // followed by a machine (two numbers) and the last number of a range
 };
 enum class UsageKey : uint64_t {
   SCAN = 1,         // -> the first inode that is not counted yet

@@ -92,6 +92,7 @@ Outcome<InodeId> checkInodeNumber(Context& c, InodeId wanted);
 Outcome<InodeId> checkReplayedNumber(Store& store, InodeId wanted);
 // The same for a number that an ended session was given (D5). INVAL: it is in use, is a live
 // session's, or was never handed out.
+bool isUnusedNumberOf(Store& store, SessionId session, InodeId ino);  // allotted to that one
 void useInodeNumber(Store& store, InodeId ino);
 // REQUIRES: one of these gave it, nothing came between.
 // cluster_view.cc

@@ -8,6 +8,7 @@
 #include "nameserver/meta/applied_requests.h"
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/spare_inodes.h"
 
 namespace dfs::meta {
 namespace {
@@ -65,6 +66,7 @@ Errno applyEndSession(Context& c, schema::EndSession::Reader r) {
 
   if (!r.getClean() && c.store.supports(Feature::PRECONDITIONS))
     keepAppliedRequests(c.store, SessionId(r.getId()));
+  if (!r.getClean()) keepSpareInodes(c.store, SessionId(r.getId()));
   eraseAnswers(c.store, SessionId(r.getId()), session->acknowledged, UINT64_MAX);
   KJ_ASSERT(c.store.erase(Table::SESSION, k), "a session went away", r.getId());
   c.store.put(Table::ENDED, k, EndedRecord{c.nowMs(), r.getClean()}.encode());

@@ -32,6 +32,10 @@ Errno unlessReadOnly(Confinement& c) {
   return c.isReadOnly() ? Errno::RO_FS : Errno::OK;
 }
 
+Errno needsWriteBehind(Confinement& c) {
+  return c.mayWriteBehind() ? Errno::OK : Errno::PERM;
+}
+
 class RestrictedSession final : public schema::Session::Server {
  public:
   RestrictedSession(schema::Session::Client inner, SessionId id,
@@ -115,12 +119,13 @@ class RestrictedSession final : public schema::Session::Server {
   }
   kj::Promise<void> allot(AllotContext context) override {
     auto request = inner_.allotRequest();
-    request.setBlocks(context.getParams().getBlocks());  // inode numbers are for write-behind
+    request.setBlocks(context.getParams().getBlocks());
+    if (confinement_().mayWriteBehind()) request.setInodes(context.getParams().getInodes());
     request.setOnChains(context.getParams().getOnChains());
     return change(context, kj::mv(request), unlessReadOnly);
   }
 
-  // --- queries. Nobody asks for the offers of leases (`own`). ---
+  // --- queries. LeaseGrants checks the offers of leases (`own`). ---
 
   kj::Promise<void> lookup(LookupContext context) override {
     auto params = context.getParams();
@@ -131,6 +136,7 @@ class RestrictedSession final : public schema::Session::Server {
     request.setParent(parent.value);
     request.setName(isAboveTop ? meta::bytesOf(".") : Bytes(params.getName()));
     request.setSaved(params.getSaved());
+    request.setOwn(params.getOwn());
     request.setListBelow(params.getListBelow());  // ListingReplies checks the right to list
     return query(context, kj::mv(request), [parent, isHidden, isAboveTop](Confinement& c) {
       auto err = c.search(parent);
@@ -155,6 +161,7 @@ class RestrictedSession final : public schema::Session::Server {
     request.setEntriesMax(params.getEntriesMax() == 1 ? 2 : params.getEntriesMax());
     request.setAttrs(params.getAttrs() && confinement_().tree().maySearch(ino));
     request.setAttrsOnlyAtEnd(params.getAttrsOnlyAtEnd());
+    request.setOwn(params.getOwn());
     bool hasAttrs = request.getAttrs();
     return query(
         context, kj::mv(request),
@@ -173,6 +180,7 @@ class RestrictedSession final : public schema::Session::Server {
       return refuse(context, [](Confinement&) { return Errno::INVAL; });
     auto request = inner_.listTreesRequest();
     request.setTrees(params.getTrees());
+    request.setOwn(params.getOwn());
     request.setEntriesMax(params.getEntriesMax());
     return pass(context, kj::mv(request));
   }
@@ -214,17 +222,21 @@ class RestrictedSession final : public schema::Session::Server {
   kj::Promise<void> lastUse(LastUseContext context) override {
     auto params = context.getParams();
     InodeId ino(params.getIno());
+    auto confinement = confinement_();
+    // A replay asks about its locks also for an inode that it is about to create (D5).
+    if (confinement.mayWriteBehind() && !confinement.concerns(ino)) ino = InodeId();
     auto request = inner_.lastUseRequest();
     request.setIno(ino.value);
     request.setSessions(params.getSessions());
     request.setLocked(params.getLocked());
-    auto confinement = confinement_();
+    bool isAbsent = !ino && confinement.mayWriteBehind();
     auto locked = request.getLocked();
     for (unsigned i = 0; i < locked.size(); ++i) {
       if (!confinement.concerns(InodeId(locked[i]))) locked.set(i, 0);
     }
     return query(
-        context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); },
+        context, kj::mv(request),
+        [ino, isAbsent](Confinement& c) { return isAbsent ? Errno::OK : c.see(ino); },
         [ino](Confinement& c, auto&, auto results) {
           results.setPath(meta::bytesOf(c.tree().path(ino)));
         });
@@ -247,9 +259,21 @@ class RestrictedSession final : public schema::Session::Server {
     request.setCommand(command);
     request.setForgot(params.getForgot());
     request.setGranted(params.getGranted());
+    request.setOwn(params.getOwn());
     confinement.rewrite(request.getCommand());
     return change(context, kj::mv(request),
                   [command](Confinement& c) { return c.command(command); });
+  }
+  kj::Promise<void> applyInOrder(ApplyInOrderContext context) override {
+    // OrderedCommands checks and rewrites each command, as it does for takeOver().
+    auto request = inner_.applyInOrderRequest();
+    request.setCommands(context.getParams().getCommands());
+    return change(context, kj::mv(request), needsWriteBehind);
+  }
+  kj::Promise<void> appliedRequests(AppliedRequestsContext context) override {
+    auto request = inner_.appliedRequestsRequest();
+    request.setSession(context.getParams().getSession());
+    return change(context, kj::mv(request), needsWriteBehind);
   }
   kj::Promise<void> acquire(AcquireContext context) override {
     InodeId ino(context.getParams().getIno());

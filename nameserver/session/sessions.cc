@@ -61,7 +61,8 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       tails_(env, queries, replicator, cluster, table_, leases_.table()),
       reaper_(env, queries, replicator, cluster, stamper_, table_, grace_, pins_, leases_),
       freeSpace_(env, queries, replicator, cluster, grace_, quotas_, tails_, reaper_),
-      lifecycle_(clock_, queries, replicator, cluster, stamper_, table_, holders_, caches_),
+      lifecycle_(clock_, queries, replicator, cluster, stamper_, table_, holders_, leases_,
+                 caches_),
       recovery_(clock_, queries, replicator, table_, grace_, pins_, leases_, locks_),
       storage_(clock_, queries, replicator, cluster, stamper_, table_, grace_, leases_),
       grants_(queries, stamper_, table_, leases_, caches_, barrier_, quotaAdmission_),
@@ -78,7 +79,8 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       replies_(queries, pins_, leases_, caches_, grants_),
       commands_(queries, replicator, cluster, grace_, leases_, caches_, admission_, proposer_,
                 replies_),
-      ordered_(queries, replicator, cluster, stamper_, table_, grace_, leases_, caches_, tasks_),
+      ordered_(queries, replicator, cluster, stamper_, table_, grace_, holders_, leases_, caches_,
+               quotaAdmission_, tasks_),
       reports_(clock_, queries, cluster, table_, grace_, pins_, leases_.table(), locks_) {
   self_->sessions = this;
   startBackgroundWork(predecessorMs == 0 ? grace_.startMs() : predecessorMs);

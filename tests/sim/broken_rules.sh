@@ -53,6 +53,10 @@ F6-todays-permissions-apply	nameserver/meta/snapshot_queries.cc	(inode.directory
 P8-clock-jumps-age-nothing	nameserver/meta/age_clock.cc	if (from != now) gaps_	if (!BROKEN && from != now) gaps_
 E3-mirrors-are-sealed	nameserver/meta/offsite_commands.cc	if (isSealedFor(c.store, ino, c.client))	if (!BROKEN && isSealedFor(c.store, ino, c.client))
 A15-blocks-outside-the-subtree	nameserver/meta/subtree.cc	if (isHeld || (locate(file)	if (BROKEN || isHeld || (locate(file)
+A22-batches-make-no-privileges	nameserver/session/commands/restricted_batch.cc	if (!restrictedMayQueue(what))	if (!BROKEN && !restrictedMayQueue(what))
+A22-batches-are-squashed	nameserver/session/commands/ordered_commands.cc	confinement.rewrite(stamped.getCredentials());	if (!BROKEN) confinement.rewrite(stamped.getCredentials());
+A22-offers-need-the-right	nameserver/session/calls/lease_grants.cc	if (confinement && !confinement->mayHold(	if (!BROKEN && confinement && !confinement->mayHold(
+A22-replays-use-spare-numbers	nameserver/meta/create.cc	if (r.getReplayed() && !mayReplayInode(	if (!BROKEN && r.getReplayed() && !mayReplayInode(
 R
 }
 

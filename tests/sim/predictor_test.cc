@@ -4,6 +4,7 @@
 #include "common/posix/acl.h"
 #include "common/posix/xattr.h"
 #include "nameserver/meta/store.h"
+#include "nameserver/session/leases/confinement.h"
 #include "tests/support/nameserver/test_sessions.h"
 
 namespace dfs {
@@ -53,9 +54,10 @@ struct Both {
                         return &inherited;
                       }};
   std::vector<InodeId> inodes{kRootInode}, directories{kRootInode};
+  Restrictions restrictions;
   uint64_t next = 1000;  // inode
   Time now{1'000'000, 0};
-  uint32_t foreseen = 0, asked = 0, moves = 0, inheritances = 0;
+  uint32_t foreseen = 0, asked = 0, moves = 0, inheritances = 0, forbidden = 0;
 
   explicit Both(uint64_t seed) : random(seed) {
     capnp::MallocMessageBuilder message;
@@ -171,6 +173,18 @@ struct Both {
     }
   }
 
+  bool passesConfinement(schema::Command::Builder command) {
+    // As a command that is sent alone. Its credentials are rewritten.
+    struct NoRecalls final : RecallSender {
+      void sendRecall(SessionId, InodeId, uint64_t) override {}
+      void nowHolds(SessionId, InodeId) override {}
+    } sender;
+    LeaseTable leases(process->env, sender, 1);
+    Confinement confinement(queries, leases, SessionId(1), restrictions);
+    confinement.rewrite(command);
+    return confinement.command(command.asReader()) == Errno::OK;
+  }
+
   void one() {
     now.nsec += 1000;
     capnp::MallocMessageBuilder message;
@@ -178,7 +192,12 @@ struct Both {
     fill(command);
     auto what = command.getDo();
     NewInode fresh{InodeId(next), 1, kBlock};
-    auto known = predictor.answer(command, now, fresh);
+    auto known = predictor.answer(command, now, fresh, restrictions);
+    if (restrictions.any() && !passesConfinement(command)) {
+      ASSERT_TRUE(known == nullptr) << kj::str(command.asReader()).cStr();
+      ++forbidden;
+      return;
+    }
     if (what.isCreate()) what.getCreate().setIno(next++);
     auto err = apply(message);
     auto touched = touchedBy(command.asReader().getDo(), [this](InodeId directory, capnp::Data::Reader name) {
@@ -226,6 +245,24 @@ TEST(Predictor, SaysWhatTheNameServerSays) {
   EXPECT_GT(foreseen, 1000u) << "the test shows little";
   EXPECT_GT(moves, 5u);
   EXPECT_GT(inheritances, 20u);
+}
+
+TEST(Predictor, A22SaysWhatTheNameServerSaysToASquashedClient) {
+  uint32_t foreseen = 0, forbidden = 0;
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    Both both(seed);
+    both.learn(kRootInode);
+    // An unrestricted machine leaves files of root's and set-id files first.
+    for (int i = 0; i < 100 && !testing::Test::HasFailure(); ++i) both.one();
+    both.restrictions.rootSquash = true;
+    both.foreseen = 0;
+    for (int i = 0; i < 400 && !testing::Test::HasFailure(); ++i) both.one();
+    ASSERT_FALSE(testing::Test::HasFailure()) << "seed " << seed;
+    foreseen += both.foreseen;
+    forbidden += both.forbidden;
+  }
+  EXPECT_GT(foreseen, 200u) << "the test shows little";
+  EXPECT_GT(forbidden, 100u);
 }
 
 }  // namespace

@@ -14,8 +14,9 @@ class RawSession {
  public:
   using Fill = kj::FunctionParam<void(schema::Command::Do::Builder)>;
 
-  RawSession(SecureHistory& cluster, std::string machine, uint64_t session)
-      : id(session), c_(cluster), machine_(kj::mv(machine)) {
+  RawSession(SecureHistory& cluster, std::string machine, uint64_t session,
+             bool writesBehind = false)
+      : id(session), c_(cluster), machine_(kj::mv(machine)), writesBehind_(writesBehind) {
     KJ_REQUIRE(attach(id, true) == Errno::OK);
   }
 
@@ -32,10 +33,13 @@ class RawSession {
     request.setCallback(kj::heap<Callback>(askedAbout));
     request.setFollowsLeader(true);
     request.setOwnsDirectories(true);
+    request.setPredictsRestrictions(writesBehind_);
+    if (writesBehind_) request.setNames(schema::Names::DELAYED);
     request.setReservesQuota(reservesQuota);
     toWire(heard, request.initHeard());
     auto answer = ask(request);
     if (answer.getErr() == Errno::OK) server = answer.getSession();
+    takesOrdered = answer.getTakesOrdered();
     attachedAt = fromWire(answer.getMoment());
     return answer.getErr();
   }
@@ -116,6 +120,7 @@ class RawSession {
 
   uint64_t id;
   Moment attachedAt;
+  bool takesOrdered = false;
   uint32_t uid = 0;
   uint64_t lastSequence = 0;
   std::set<InodeId> askedAbout;  // by stillUsed
@@ -140,6 +145,7 @@ class RawSession {
 
   SecureHistory& c_;
   const std::string machine_;
+  const bool writesBehind_;
   View view_;
   uint64_t writes_ = 0;
   std::deque<SecureHistory::Caller> connections_;

@@ -59,7 +59,7 @@ TEST(RestrictedHistories, NoCallTellsAnInodeOutsideFromAnAbsentOne) {
   EXPECT_EQ(inScope(*s, s->server.versionsRequest(), c.in, "../out/secret").getErr(),
             Errno::NO_ENT);
   EXPECT_EQ(s->view().sessions, std::set{SessionId(s->id)});
-  EXPECT_ANY_THROW(s->ask(s->server.applyInOrderRequest()));
+  EXPECT_EQ(s->ask(s->server.applyInOrderRequest()).getErr(), Errno::PERM);
   EXPECT_EQ(c.fsck(), std::vector<std::string>());
 }
 

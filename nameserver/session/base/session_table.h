@@ -45,6 +45,7 @@ struct LiveSession {
   std::string programVersion;
   uint32_t recoveries = 0;
   bool delaysNames = false;
+  bool takesOrdered = false;
   bool ownsDirectories = false;
 
   // Of the latest attach.

@@ -22,6 +22,8 @@ bool LeaseGrants::mayGrantToCreator(SessionId id, const InodeAttr& attr) {
 uint64_t LeaseGrants::offer(SessionId id, const InodeAttr& attr, schema::Attr::Builder replied) {
   // Every path begins at the root, where all other clients would wait for a holder that has died.
   if (attr.ino == kRootInode && sessions_.all().size() > 1) return 0;
+  auto session = sessions_.find(id);
+  if (session != nullptr && session->restrictions && !session->ownsDirectories) return 0;
   if (!mayGrantUnasked(id, attr)) return 0;
   if (attr.kind == schema::Kind::DIRECTORY) replied.setQuota(quotas_.quotaOf(attr.ino).value);
   return leases_.table().offer(attr.ino, id);
@@ -32,6 +34,8 @@ bool LeaseGrants::mayGrantUnasked(SessionId id, const InodeAttr& attr) {
   if ((!isFile && attr.kind != schema::Kind::DIRECTORY) || attr.nlink == 0) return false;
   if (caches_.watches().watchedByOther(id, attr.ino) || barrier_.blocks(attr.ino)) return false;
   if (queries_.isSealedFor(attr.ino, id)) return false;
+  auto confinement = confinementOf(id);
+  if (confinement && !confinement->mayHold(attr.ino)) return false;
   auto session = sessions_.find(id);
   if (session != nullptr && session->reservesQuota) return !lacksReservations(id, attr.ino);
   return isFile ? !quotas_.needsReservations(attr.ino, session != nullptr && session->restrictions)

@@ -34,7 +34,7 @@ Errno ListingReplies::putTrees(SessionId id, Rpc::ListTreesParams::Reader params
     stack.push_back({InodeId(trees[i].getIno()), trees[i].getLevels(), false});
 
   auto confinement = grants_.confinementOf(id);
-  bool own = params.getOwn() && !confinement;
+  bool own = params.getOwn() && (!confinement || confinement->mayWriteBehind());
   std::set<InodeId> seen;
   std::vector<Directory> chosen;
   while (!stack.empty() && room > 0) {

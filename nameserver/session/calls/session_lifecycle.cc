@@ -90,8 +90,11 @@ Errno SessionLifecycle::checkAttach(const RpcCaller& peer, AttachParams params,
 
 void SessionLifecycle::negotiate(LiveSession& session, AttachParams params) {
   session.delaysNames = delaysNames(params.getNames());
+  auto confinement = leases_.confinementOf(session.id);
+  session.takesOrdered =
+      !confinement || (params.getPredictsRestrictions() && confinement->mayWriteBehind());
   session.ownsDirectories =
-      session.delaysNames && params.getOwnsDirectories() && !session.restrictions;
+      session.delaysNames && params.getOwnsDirectories() && session.takesOrdered;
   session.followsLeader = params.getFollowsLeader();
   session.isCommand = params.getIsCommand();
   session.reservesQuota = params.getReservesQuota();
@@ -120,7 +123,7 @@ void SessionLifecycle::describe(const LiveSession& session, AttachResults result
   toWire(cluster_.moment(), results.initMoment());
   results.setTakesGranted(true);
   results.setDelaysNames(session.delaysNames);
-  results.setTakesOrdered(!session.restrictions);
+  results.setTakesOrdered(session.takesOrdered);
 }
 
 Task<Errno> SessionLifecycle::renew(CallOrigin caller, Rpc::RenewParams::Reader params,

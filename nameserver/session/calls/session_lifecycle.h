@@ -5,6 +5,7 @@
 
 #include "nameserver/session/base/holders.h"
 #include "nameserver/session/leases/client_caches.h"
+#include "nameserver/session/leases/lease_service.h"
 
 namespace dfs {
 
@@ -19,7 +20,8 @@ class SessionLifecycle {
   };
 
   SessionLifecycle(Clock& clock, Queries& queries, Replicator& replicator, Cluster& cluster,
-                   Stamper& stamper, SessionTable& sessions, Holders& holders, ClientCaches& caches)
+                   Stamper& stamper, SessionTable& sessions, Holders& holders, LeaseService& leases,
+                   ClientCaches& caches)
       : clock_(clock),
         queries_(queries),
         replicator_(replicator),
@@ -27,6 +29,7 @@ class SessionLifecycle {
         stamper_(stamper),
         sessions_(sessions),
         holders_(holders),
+        leases_(leases),
         caches_(caches) {}
   KJ_DISALLOW_COPY(SessionLifecycle);
 
@@ -53,6 +56,7 @@ class SessionLifecycle {
   Stamper& stamper_;
   SessionTable& sessions_;
   Holders& holders_;
+  LeaseService& leases_;
   ClientCaches& caches_;
 };
 

@@ -16,8 +16,8 @@ struct LifecycleAlone : LeaseLayer {
         .wait(world.scope);
   }
 
-  SessionLifecycle lifecycle{env.clock, queries, replicator, cluster,
-                             stamper,   table,   holders,    caches};
+  SessionLifecycle lifecycle{env.clock, queries, replicator, cluster, stamper,
+                             table,     holders, leases,     caches};
 };
 
 TEST(SessionLifecycle, AReattachNeedsAReclaimAndOnlyItCanEndTheSession) {

@@ -32,6 +32,7 @@ Task<Errno> StorageCalls::allot(CallOrigin caller, Rpc::AllotParams::Reader para
   if (params.getInodes() > kIdsPerAllotMax || params.getBlocks() > kIdsPerAllotMax)
     co_return Errno::INVAL;
   co_await grace_.admit(caller);
+  bool isRestricted = sessions_.current(caller).restrictions.has_value();
   std::vector<std::pair<ChainId, uint32_t>> wanted;
   if (params.getBlocks() != 0) {
     auto chains = params.getOnChains();
@@ -53,7 +54,9 @@ Task<Errno> StorageCalls::allot(CallOrigin caller, Rpc::AllotParams::Reader para
   auto message = co_await replicator_.propose(kj::mv(command));
   auto outcome = message->getRoot<schema::Outcome>().asReader();
   results.setFirstInode(outcome.getFirstInode());
-  if (params.getInodes() != 0) results.setFirstGrant(leases_.table().reserve(params.getInodes()));
+  // A restricted session must not use up the term's sequences. Its own lie below those of any term.
+  if (params.getInodes() != 0)
+    results.setFirstGrant(isRestricted ? 1 : leases_.table().reserve(params.getInodes()));
   KJ_IF_MAYBE(cluster, queries_.cluster()) results.setBlockBytes(cluster->blockBytes);
   results.setRanges(outcome.getRanges());
   co_return outcome.getErr();

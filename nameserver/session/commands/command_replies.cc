@@ -77,8 +77,7 @@ bool CommandReplies::addInode(SessionId id, const InodeAttr& attr, bool created,
   // The stored outcome of a repeated request may be that of any earlier command.
   auto confinement = leases_.confinementOf(id);
   if (confinement && confinement->see(attr.ino) != Errno::OK) return false;
-  bool mayLease = created && (!confinement || confinement->lease(attr.ino) == Errno::OK);
-  if (mayLease && grants_.mayGrantToCreator(id, attr))
+  if (created && grants_.mayGrantToCreator(id, attr))
     grants_.grant(id, attr.ino, results.initGrant());
   grants_.describe(attr, results.initAttr());
   return true;

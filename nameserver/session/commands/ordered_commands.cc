@@ -1,12 +1,15 @@
 #include "nameserver/session/commands/ordered_commands.h"
 
 #include "nameserver/session/commands/needs.h"
+#include "nameserver/session/commands/restricted_batch.h"
 
 #include <algorithm>
 
 namespace dfs {
 
 namespace {
+
+constexpr int64_t kBackdatingSecMax = 60;  // of a restricted session's commands
 
 Errno checkOrdered(capnp::List<schema::Session::Ordered>::Reader commands, SessionId sender) {
   if (commands.size() > kOrderedMax) return Errno::INVAL;
@@ -29,6 +32,9 @@ struct OrderedCommands::Batch {
   std::vector<Errno> outcomes;           // of all
   std::vector<kj::Own<Watches::Change>> invalidations;
   std::set<InodeId> touched, created;
+  bool mayBeCached = true;
+  kj::Own<RestrictedBatch> restricted;  // null: the session is not
+  kj::Own<void> turn;                   // of a restricted session
 
   template <typename Results> void tellRefusals(Results results) const {
     if (std::ranges::all_of(outcomes, [](Errno err) { return err == Errno::OK; })) return;
@@ -46,7 +52,7 @@ Task<Errno> OrderedCommands::applyInOrder(CallOrigin caller, Rpc::ApplyInOrderPa
   done->tellRefusals(results);
   results.setCount(caches_.watches().count(id));
   results.setIndex(queries_.moment().index);
-  results.setKeep(!results.hasOutcomes() && allowCaching(id, *done));
+  results.setKeep(!results.hasOutcomes() && done->mayBeCached && allowCaching(id, *done));
   co_return Errno::OK;
 }
 
@@ -63,7 +69,8 @@ Task<Errno> OrderedCommands::takeOver(CallOrigin caller, Rpc::TakeOverParams::Re
     if (!maySucceed(successor, sessions_.find(SessionId(id)))) co_return Errno::STALE;
     predecessors.emplace(id);
   }
-  if (sender && (!predecessors.contains(sender) || successor.restrictions)) co_return Errno::INVAL;
+  if (sender && (!predecessors.contains(sender) || !acceptsInherited(sender)))
+    co_return Errno::INVAL;
 
   CallOrigin origin;
   for (auto id : predecessors) {
@@ -81,23 +88,83 @@ Task<Errno> OrderedCommands::takeOver(CallOrigin caller, Rpc::TakeOverParams::Re
   co_return Errno::OK;
 }
 
+bool OrderedCommands::acceptsInherited(SessionId sender) {
+  // A restricted session's leases must be known. Otherwise its successor replays the commands (D5).
+  auto confinement = leases_.confinementOf(sender);
+  return !confinement ||
+         (confinement->mayWriteBehind() && grace_.isOver() && !grace_.awaits(sender));
+}
+
 Task<kj::Own<OrderedCommands::Batch>> OrderedCommands::apply(CallOrigin sender, Commands commands) {
-  sessions_.current(sender);
+  bool isRestricted = sessions_.current(sender).restrictions.has_value();
   auto batch = kj::heap<Batch>();
   batch->outcomes.resize(commands.size(), Errno::STALE);
-  for (auto one : commands) {
-    if (!add(sender.session, one, *batch)) break;  // the later ones depend on it
+  if (isRestricted) {
+    co_await addRestricted(sender, commands, *batch);
+  } else {
+    for (auto one : commands) {
+      if (!add(sender.session, one, *batch)) break;  // the later ones depend on it
+    }
   }
   for (auto& invalidation : batch->invalidations) {
     if (invalidation->waits()) co_await invalidation->forgotten();
   }
   sessions_.current(sender);
+  if (isRestricted) {
+    auto confinement = leases_.confinementOf(sender.session).value();
+    if (!batch->restricted->isStillAdmitted(confinement)) batch->commands.clear();
+  }
   auto applied = propose(sender.session, commands, *batch);
   auto pair = kj::newPromiseAndFulfiller<kj::Own<Batch>>();
   tasks_.add(keepUntilApplied(kj::mv(applied), kj::mv(batch), kj::mv(pair.fulfiller)));
   auto done = co_await kj::mv(pair.promise);
   done->invalidations.clear();
   co_return kj::mv(done);
+}
+
+Task<void> OrderedCommands::addRestricted(CallOrigin sender, Commands commands, Batch& batch) {
+  auto id = sender.session;
+  while (restrictedInFlight_.contains(id)) co_await restrictedDone_.next();
+  auto& session = sessions_.current(sender);
+  restrictedInFlight_.insert(id);
+  batch.turn = kj::heap(kj::defer([this, id]() {
+    restrictedInFlight_.erase(id);
+    restrictedDone_.wake();
+  }));
+  batch.restricted = kj::heap<RestrictedBatch>(queries_, leases_.table(), quotas_, session,
+                                               sessions_.countOf(session.machine));
+  addAdmitted(id, commands, batch);
+  // The next leader will not take this session's word that an existing inode is new.
+  if (holders_.pending(id)) co_await holders_.committed(id);
+}
+
+void OrderedCommands::addAdmitted(SessionId id, Commands commands, Batch& batch) {
+  auto confinement = leases_.confinementOf(id).value();
+  for (auto one : commands) {
+    auto command = one.getCommand();
+    if (!mayBeOrdered(command)) return;
+    if (queries_.isAnswered(fromWire(command.getRequest()))) {
+      // It only fetches its stored outcome, and its inodes may be gone. It gets nothing else.
+      batch.commands.push_back(stamper_.asStamped(command));
+      batch.mayBeCached = false;
+    } else if (auto err = batch.restricted->admit(confinement, command); err != Errno::OK) {
+      batch.outcomes[batch.commands.size()] = err;
+      return;
+    } else if (!add(id, one, batch)) {
+      return;
+    }
+    auto stamped = batch.commands.back()->getRoot<schema::Command>();
+    confinement.rewrite(stamped.getCredentials());
+    limitBackdating(stamped, batch);
+  }
+}
+
+void OrderedCommands::limitBackdating(schema::Command::Builder command, Batch& batch) {
+  // What it removes would leave the trash early.
+  Time earliest{stamper_.now().sec - kBackdatingSecMax, 0};
+  if (fromWire(command.asReader().getTime()) >= earliest) return;
+  toWire(earliest, command.getTime());
+  batch.mayBeCached = false;
 }
 
 bool OrderedCommands::holdsLeases(SessionId id, Rpc::Ordered::Reader one) {
@@ -145,6 +212,8 @@ kj::Promise<void> OrderedCommands::propose(SessionId id, Commands commands, Batc
     applied.add(proposed.then([this, &batch, i, id, created, grant](OutcomeMessage&& outcome) {
       batch.outcomes[i] = outcome->getRoot<schema::Outcome>().getErr();
       if (batch.outcomes[i] != Errno::OK && created) leases_.table().released(created, id, grant);
+      if (batch.restricted.get() != nullptr && batch.restricted->mayMoveDirectory())
+        leases_.noteDirectoryMoved();
     }));
   }
   return kj::joinPromises(applied.finish());

@@ -7,9 +7,14 @@
 // Invariants:
 //   1. They are proposed without a wait between them, so they are applied in order.
 //   2. They never wait for a lease. The client answers a recall only after them, so that could deadlock.
+//   3. A restricted session has one batch in flight, which passes RestrictedBatch (A22).
 
+#include "common/async/waiting.h"
 #include "nameserver/session/leases/client_caches.h"
 #include "nameserver/session/leases/lease_service.h"
+#include "nameserver/session/quotas/quota_admission.h"
+
+#include <set>
 
 namespace dfs {
 
@@ -18,16 +23,19 @@ class OrderedCommands {
   using Rpc = schema::Session;
 
   OrderedCommands(Queries& queries, Replicator& replicator, Cluster& cluster, Stamper& stamper,
-                  SessionTable& sessions, GracePeriod& grace, LeaseService& leases,
-                  ClientCaches& caches, kj::TaskSet& tasks)
+                  SessionTable& sessions, GracePeriod& grace, Holders& holders,
+                  LeaseService& leases, ClientCaches& caches, QuotaAdmission& quotas,
+                  kj::TaskSet& tasks)
       : queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
         stamper_(stamper),
         sessions_(sessions),
         grace_(grace),
+        holders_(holders),
         leases_(leases),
         caches_(caches),
+        quotas_(quotas),
         tasks_(tasks) {}
   KJ_DISALLOW_COPY(OrderedCommands);
 
@@ -43,6 +51,10 @@ class OrderedCommands {
   using Commands = capnp::List<Rpc::Ordered>::Reader;
 
   Task<kj::Own<Batch>> apply(CallOrigin sender, Commands commands);
+  bool acceptsInherited(SessionId sender);
+  Task<void> addRestricted(CallOrigin sender, Commands commands, Batch& batch);
+  void addAdmitted(SessionId id, Commands commands, Batch& batch);
+  void limitBackdating(schema::Command::Builder command, Batch& batch);
   bool add(SessionId id, Rpc::Ordered::Reader one, Batch& batch);  // false: a lease is missing
   bool holdsLeases(SessionId id, Rpc::Ordered::Reader one);        // takes that of a new inode
   kj::Promise<void> propose(SessionId id, Commands commands, Batch& batch);
@@ -56,10 +68,14 @@ class OrderedCommands {
   Stamper& stamper_;
   SessionTable& sessions_;
   GracePeriod& grace_;
+  Holders& holders_;
   LeaseService& leases_;
   ClientCaches& caches_;
+  QuotaAdmission& quotas_;
   kj::TaskSet& tasks_;
   uint64_t commandCount_ = 0;
+  std::set<SessionId> restrictedInFlight_;
+  Signal restrictedDone_;
 };
 
 }  // namespace dfs

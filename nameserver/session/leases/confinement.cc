@@ -1,15 +1,18 @@
 #include "nameserver/session/leases/confinement.h"
 
+#include "common/cluster/versions.h"
+#include "common/posix/restricted_commands.h"
 #include "common/text/split.h"
+#include "nameserver/meta/operations.h"
 #include "nameserver/meta/snapshot_queries.h"
 
 namespace dfs {
 namespace {
 
-constexpr uint32_t kNobodyId = 65534;
-
-uint32_t squashed(uint32_t id) {
-  return id == 0 ? kNobodyId : id;
+bool isWritableWithoutRoot(const InodeAttr& directory) {
+  // By some user, since a squashed client can assert any other id. An owner can change the mode.
+  bool byGroup = directory.gid != 0 && !directory.xattrs && (directory.mode & 030) == 030;
+  return directory.uid != 0 || byGroup || (directory.mode & 03) == 03;
 }
 
 Errno firstError(Errno first, Errno second) {
@@ -25,7 +28,7 @@ Errno accessIf(bool permitted) {
 // --- reading ---
 
 Errno Confinement::see(InodeId ino) {
-  return holds(ino) ? Errno::OK : tree_.reach(ino);
+  return holds(ino) && !tree_.isDirectory(ino) ? Errno::OK : tree_.reach(ino);
 }
 
 Errno Confinement::seeInside(InodeId ino) {
@@ -66,7 +69,8 @@ Errno Confinement::scope(schema::PastScope::Reader scope) {
 }
 
 BlockRight Confinement::blockRight(BlockId block) {
-  auto right = tree_.blockRight(block, session_, [this](InodeId ino) { return holds(ino); });
+  auto right = tree_.blockRight(
+      block, session_, [this](InodeId ino) { return holds(ino) && !leases_.isOnlyOffered(ino); });
   if (right.readableBytes == kBlockBytes) return right;
   auto inSnapshots = queries_.snapshots(tree_.restrictions()).readableBytes(block);
   return {kj::max(right.readableBytes, inSnapshots), right.writable};
@@ -82,9 +86,31 @@ Errno Confinement::lease(InodeId ino) {
   return tree_.isPrivileged(ino) ? Errno::PERM : Errno::OK;
 }
 
+bool Confinement::mayWriteBehind() {
+  auto& restrictions = tree_.restrictions();
+  return tree_.top() == kRootInode && !restrictions.readOnly && !restrictions.fixedUser &&
+         queries_.store().supports(Feature::RESTRICTED_WRITE_BEHIND);
+}
+
+bool Confinement::mayHold(InodeId ino) {
+  auto attr = queries_.getattr(ino);
+  if (!attr.ok() || queries_.isSealedFor(ino, session_)) return false;
+  if (attr->kind != schema::Kind::DIRECTORY) return lease(ino) == Errno::OK;
+  // The root has a hidden name, and every path begins there.
+  return mayWriteBehind() && ino != kRootInode && tree_.reach(ino) == Errno::OK &&
+         isWritableWithoutRoot(*attr);
+}
+
+bool Confinement::isUnusedNumber(InodeId ino) {
+  auto store = queries_.store();
+  return meta::isUnusedNumberOf(store, session_, ino);
+}
+
 std::vector<InodeId> Confinement::leasesOutside() {
   auto held = leases_.heldBy(session_);
-  std::erase_if(held, [this](InodeId ino) { return tree_.reach(ino) != Errno::STALE; });
+  std::erase_if(held, [this](InodeId ino) {
+    return tree_.reach(ino) != Errno::STALE || isUnusedNumber(ino);
+  });
   return held;
 }
 
@@ -93,7 +119,7 @@ bool Confinement::mayClaim(schema::Session::Claim::Reader claim, uint64_t firstS
   // An invented sequence would move the numbering of everybody's grants.
   bool wasGranted =
       claim.getSequence() < firstSequence || leases_.isHeld(ino, session_, claim.getSequence());
-  return wasGranted && !claim.getIsNew() && !tree_.isDirectory(ino) && lease(ino) == Errno::OK;
+  return wasGranted && (isUnusedNumber(ino) || mayHold(ino));
 }
 
 Errno Confinement::lock(const FileLock& lock) {
@@ -152,13 +178,10 @@ Errno Confinement::changeName(uint64_t directory, Bytes name) {
 }
 
 Errno Confinement::create(schema::Create::Reader create) {
-  using schema::Kind;
-  auto kind = create.getKind();
-  bool isDevice =
-      kind == Kind::BLOCK_DEVICE || (kind == Kind::CHAR_DEVICE && create.getRdev() != 0);
-  bool isSetId = kind == Kind::FILE && (create.getMode() & kSetIdBits) != 0;
+  // The state machine checks the number of a replayed one (meta/spare_inodes.h).
+  bool isRefused = createsPrivilege(create) || (create.getReplayed() && !mayWriteBehind());
   return firstError(changeName(create.getParent(), create.getName()),
-                    isDevice || isSetId || create.getReplayed() ? Errno::PERM : Errno::OK);
+                    isRefused ? Errno::PERM : Errno::OK);
 }
 
 Errno Confinement::link(schema::Link::Reader link) {
@@ -198,19 +221,7 @@ Errno Confinement::setxattr(schema::Setxattr::Reader setxattr) {
 // --- what the client asserts ---
 
 void Confinement::rewrite(schema::Credentials::Builder credentials) const {
-  auto& restrictions = tree_.restrictions();
-  if (restrictions.fixedUser) {
-    credentials.setUid(restrictions.uid);
-    credentials.setGid(restrictions.gid);
-    credentials.initGroups(0);
-    credentials.setCapabilities(0);
-  } else if (restrictions.rootSquash) {
-    credentials.setUid(squashed(credentials.getUid()));
-    credentials.setGid(squashed(credentials.getGid()));
-    auto groups = credentials.getGroups();
-    for (unsigned i = 0; i < groups.size(); ++i) groups.set(i, squashed(groups[i]));
-    credentials.setCapabilities(0);
-  }
+  mapCredentials(tree_.restrictions(), credentials);
 }
 
 void Confinement::rewrite(schema::Command::Builder command) {

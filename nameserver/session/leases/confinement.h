@@ -1,5 +1,5 @@
 #pragma once
-// What one session of a restricted machine may do (A14 to A18). Each check answers OK or the error
+// What one session of a restricted machine may do (A14 to A18, A22). Each check answers OK or the error
 // for the client; STALE does not tell an inode outside from an absent one.
 //
 // Thread: the loop's. Owner: a local. As with Subtree, it must not be kept across a wait.
@@ -32,6 +32,9 @@ class Confinement {
   Errno list(InodeId directory);  // with the attributes of its entries
   Errno readXattr(InodeId ino, Bytes name);
   Errno lease(InodeId ino);
+  bool mayWriteBehind();
+  bool mayHold(InodeId ino);         // the lease of a file or directory, without having acquired it
+  bool isUnusedNumber(InodeId ino);  // allotted to the session, so that nobody else can create it
   std::vector<InodeId> leasesOutside();  // on files whose directory was moved out
   Errno lock(const FileLock& lock);
   Errno command(schema::Command::Reader command);

@@ -79,12 +79,14 @@ bool LeaseService::reclaim(SessionId id, Rpc::Claim::Reader claim,
   auto attr = queries_.getattr(ino);
   bool isLeasable =
       attr.ok() && (attr->kind == schema::Kind::FILE || attr->kind == schema::Kind::DIRECTORY);
-  bool isPlausible = (claim.getIsNew() || isLeasable) &&
-                     (!confinement || confinement->mayClaim(claim, sequenceBase_));
+  // A restricted session's inodes never exist before the log lists their holder (A22).
+  bool isNew = claim.getIsNew() && (!confinement || confinement->isUnusedNumber(ino));
+  bool isPlausible =
+      (isNew || isLeasable) && (!confinement || confinement->mayClaim(claim, sequenceBase_));
   // If the log lists the possible holders, only an inode that it does not know yet can be taken.
-  bool mayTake = holders_.active() ? first && claim.getIsNew() : !grace_.isOver();
+  bool mayTake = holders_.active() ? first && isNew : !grace_.isOver();
   if (!isPlausible || !table_.claim(ino, id, claim.getSequence(), mayTake)) {
-    if (!claim.getIsNew()) sendRecall(id, ino, claim.getSequence());
+    if (!isNew) sendRecall(id, ino, claim.getSequence());
     return false;
   }
   // It may cover uncommitted writes, which the trash wants if the file is removed (P1).

@@ -155,6 +155,7 @@ void LeaseTable::setHolder(InodeId ino, Entry& entry, SessionId session, uint64_
   entry.holder = session;
   entry.sequence = sequence;
   entry.acknowledged = false;
+  entry.isOffer = false;
   entry.recall = Recall();
   held_[session].insert(ino);
   sender_.nowHolds(session, ino);
@@ -174,6 +175,7 @@ void LeaseTable::clearHolder(InodeId ino, Entry& entry) {
 uint64_t LeaseTable::grant(InodeId ino, SessionId session) {
   auto& entry = entries_[ino];
   KJ_REQUIRE(!entry.holder || entry.holder == session, "a second grant of one inode", ino);
+  entry.isOffer = false;
   if (!entry.holder) {
     setHolder(ino, entry, session, nextSequence_++);
     pump(ino);
@@ -204,6 +206,7 @@ uint64_t LeaseTable::offer(InodeId ino, SessionId session) {
   }
   setHolder(ino, entry, session, nextSequence_++);
   entry.acknowledged = true;
+  entry.isOffer = true;
   return entry.sequence;
 }
 
@@ -222,6 +225,11 @@ bool LeaseTable::heldByOther(InodeId ino, SessionId session) {
 SessionId LeaseTable::holder(InodeId ino) {
   auto entry = find(ino);
   return entry == nullptr ? SessionId() : entry->holder;
+}
+
+bool LeaseTable::isOnlyOffered(InodeId ino) {
+  auto entry = find(ino);
+  return entry != nullptr && entry->holder && entry->isOffer;
 }
 
 uint64_t LeaseTable::sequence(InodeId ino) {

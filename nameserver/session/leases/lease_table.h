@@ -91,6 +91,7 @@ class LeaseTable {
   // Or about to be.
   bool isContended(InodeId ino) const { return contention_.contains(ino); }
   SessionId holder(InodeId ino);
+  bool isOnlyOffered(InodeId ino);  // held by offer(), with no grant() since
   uint64_t sequence(InodeId ino);  // of the grant that stands; 0: none
 
   void acknowledged(InodeId ino, SessionId session, uint64_t sequence);
@@ -143,6 +144,7 @@ class LeaseTable {
     SessionId holder;
     uint64_t sequence = 0;
     bool acknowledged = false;
+    bool isOffer = false;
     Recall recall;
     uint32_t uses = 0;
     SessionId user;  // whose all these are; 0: of several

@@ -220,23 +220,33 @@ bool QuotaAdmission::isExempt(schema::Command::Reader command) {
 
 Outcome<std::vector<kj::Own<QuotaAdmission::InFlight>>> QuotaAdmission::overdraw(
     const MachineId& machine, size_t sessions, schema::Command::Reader command) {
-  std::vector<kj::Own<InFlight>> admitted;
   auto growth = growthOf(command);
   // No client acknowledges a stored attribute or a further name before the name server does.
   if (exceedsMetadataLimit(command)) return Errno::QUOTA;
   if (growth.amount.isZero() || queries_.isAnswered(fromWire(command.getRequest())))
-    return kj::mv(admitted);
-  Usage allowed{sessions * kReservedBytesMax, sessions * kReservedInodesMax};
+    return std::vector<kj::Own<InFlight>>();
   auto quotas = quotasOf(growth.from, growth.to);
   if (command.getDo().isPublish()) quotas = ledger_.withOpenFiles(kj::mv(quotas));
+  return overdraw(machine, sessions, kj::mv(quotas), growth.amount);
+}
+
+Outcome<std::vector<kj::Own<QuotaAdmission::InFlight>>> QuotaAdmission::overdrawByCreate(
+    const MachineId& machine, size_t sessions, InodeId directory) {
+  return overdraw(machine, sessions, quotasOf(InodeId(), directory), {0, 1});
+}
+
+Outcome<std::vector<kj::Own<QuotaAdmission::InFlight>>> QuotaAdmission::overdraw(
+    const MachineId& machine, size_t sessions, QuotaLedger::Chain quotas, Usage amount) {
+  std::vector<kj::Own<InFlight>> admitted;
+  Usage allowed{sessions * kReservedBytesMax, sessions * kReservedInodesMax};
   for (auto& quota : quotas) {
     auto& overdraft = overdrafts_[{machine, quota.directory}];
     quota.used = quota.used + overdraft.inFlight;
     if (quota.ceiling().covers(quota.used)) overdraft.spent = {};
-    auto spent = overdraft.spent + growth.amount.less(quota.room());
+    auto spent = overdraft.spent + amount.less(quota.room());
     if (spent != overdraft.spent && !allowed.covers(spent)) return Errno::QUOTA;
     overdraft.spent = spent;
-    admitted.push_back(kj::heap<InFlight>(overdraft.inFlight, growth.amount));
+    admitted.push_back(kj::heap<InFlight>(overdraft.inFlight, amount));
   }
   return kj::mv(admitted);
 }

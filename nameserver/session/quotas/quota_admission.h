@@ -52,6 +52,9 @@ class QuotaAdmission {
                                                    schema::Command::Reader command);
   // Such a command of a restricted machine. QUOTA: it has gone further over a limit than all the
   // reservations of its sessions could explain.
+  Outcome<std::vector<kj::Own<InFlight>>> overdrawByCreate(const MachineId& machine,
+                                                           size_t sessions, InodeId directory);
+  // Likewise, for one new inode anywhere under that directory's quotas.
 
  private:
   struct Growth {
@@ -61,6 +64,8 @@ class QuotaAdmission {
   struct Overdraft {
     Usage inFlight, spent;
   };
+  Outcome<std::vector<kj::Own<InFlight>>> overdraw(const MachineId& machine, size_t sessions,
+                                                   QuotaLedger::Chain quotas, Usage amount);
   InodeId quotaExceededBy(schema::Setxattr::Reader set);  // 0: none
   bool exceedsMetadataLimit(schema::Command::Reader command);
   Growth growthOf(schema::Command::Reader command);
