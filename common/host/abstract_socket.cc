@@ -31,6 +31,17 @@ class AbstractAddress {
   socklen_t size_;
 };
 
+std::string qualifiedSocketName(int socket, decltype(getsockname)* getName) {
+  constexpr size_t kNameOffset = offsetof(sockaddr_un, sun_path);
+  sockaddr_un address{};
+  socklen_t size = sizeof address;
+  if (getName(socket, reinterpret_cast<sockaddr*>(&address), &size) != 0) return "";
+  if (size <= kNameOffset || size > sizeof address || address.sun_path[0] != '\0') return "";
+  struct stat network {};
+  if (stat("/proc/self/ns/net", &network) != 0) return "";
+  return std::to_string(network.st_ino) + std::string(address.sun_path, size - kNameOffset);
+}
+
 }  // namespace
 
 kj::AutoCloseFd listenAbstract(const std::string& name) {
@@ -46,7 +57,9 @@ kj::AutoCloseFd listenAbstract(const std::string& name) {
 kj::AutoCloseFd connectAbstract(const std::string& name) {
   AbstractAddress address(name);
   kj::AutoCloseFd own(socket(AF_UNIX, kAbstractSocketType, 0));
-  if (own.get() < 0 || connect(own, address.get(), address.size()) != 0) return {};
+  // Given the address family alone, bind() chooses a free name.
+  if (own.get() < 0 || bind(own, address.get(), sizeof(sa_family_t)) != 0) return {};
+  if (connect(own, address.get(), address.size()) != 0) return {};
   return own;
 }
 
@@ -65,6 +78,14 @@ std::string globalUserName(uid_t uid) {
   if (boot.empty() || unmapped.empty() || number == unmapped) return "";
   if (stat("/proc/self/ns/user", &users) != 0) return "";
   return boot + std::to_string(users.st_ino) + "\n" + number;
+}
+
+std::string ownSocketName(int socket) {
+  return qualifiedSocketName(socket, getsockname);
+}
+
+std::string peerSocketName(int socket) {
+  return qualifiedSocketName(socket, getpeername);
 }
 
 }  // namespace dfs

@@ -11,8 +11,9 @@
 
 namespace dfs {
 
-kj::AutoCloseFd listenAbstract(const std::string& name);   // throws if the name is taken
-kj::AutoCloseFd connectAbstract(const std::string& name);  // -1: no listener, or a full backlog
+kj::AutoCloseFd listenAbstract(const std::string& name);  // throws if the name is taken
+kj::AutoCloseFd connectAbstract(const std::string& name);
+// From a name that the kernel chooses. -1: no listener, or a full backlog.
 
 void enlargeSendBuffer(int socket);
 // To several large frames, or to what net.core.wmem_max allows a process without privileges.
@@ -20,5 +21,9 @@ void enlargeSendBuffer(int socket);
 std::string globalUserName(uid_t uid);
 // A uid of this process's user namespace, qualified by that namespace and by the running kernel. Empty without /proc, and for the uid
 // that stands for all unmapped users.
+
+std::string ownSocketName(int socket);
+std::string peerSocketName(int socket);
+// The abstract name of that end, qualified by this process's network namespace. Empty without /proc, or if it has no such name.
 
 }  // namespace dfs

@@ -170,6 +170,12 @@ class RealLocalSockets final : public LocalSockets {
   std::string peerUser(kj::AsyncIoStream& socket) override {
     return globalUserName(peerUid(KJ_ASSERT_NONNULL(socket.getFd())));
   }
+  std::string ownName(kj::AsyncIoStream& socket) override {
+    return ownSocketName(KJ_ASSERT_NONNULL(socket.getFd()));
+  }
+  std::string peerName(kj::AsyncIoStream& socket) override {
+    return peerSocketName(KJ_ASSERT_NONNULL(socket.getFd()));
+  }
 
  private:
   static std::string nameBeside(const std::string& bound) { return "dfs-store/" + bound; }

@@ -3,8 +3,8 @@
 // unencrypted (A21).
 //
 // Thread: the loop's. The handshakes wait without a limit, and throw if anything is not as it must be.
-// Invariant: an end leaves TLS only if the kernel confirms that the socket's other end belongs to the user that the peer has named
-// inside TLS.
+// Invariant: an end leaves TLS only if the kernel confirms what the peer has named inside TLS: the user at the other end, and the
+// client's socket.
 
 #include "common/async/task.h"
 #include "common/base/env.h"
@@ -26,6 +26,9 @@ class LocalSockets {
   virtual std::string ownUser() = 0;
   virtual std::string peerUser(kj::AsyncIoStream& socket) = 0;
   // Texts that are equal only for the same user of the same running kernel. Empty: unknown.
+  virtual std::string ownName(kj::AsyncIoStream& socket) = 0;
+  virtual std::string peerName(kj::AsyncIoStream& socket) = 0;
+  // No other open socket of this kernel has the name of one from connectBeside(). Empty: unknown.
 
  protected:
   ~LocalSockets() = default;

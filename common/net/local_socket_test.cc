@@ -58,6 +58,8 @@ class HostWithOtherUsers final : public NetworkWithLocalSockets, private LocalSo
   std::string peerUser(kj::AsyncIoStream& socket) override {
     return reportedPeer.value_or(sockets_.peerUser(socket));
   }
+  std::string ownName(kj::AsyncIoStream& socket) override { return sockets_.ownName(socket); }
+  std::string peerName(kj::AsyncIoStream& socket) override { return sockets_.peerName(socket); }
 
   Network& host_;
   LocalSockets& sockets_;
@@ -248,6 +250,29 @@ TEST(LocalSocket, EitherEndRefusesARelayOfAnotherOrAnUnknownUser) {
       EXPECT_EQ(w.localConnectionsWhileCalling(), 0U);
     }
   }
+}
+
+Task<void> relayOneCaller(Listener* listener, kj::Own<kj::AsyncIoStream> store, bool* wasCalled) {
+  auto caller = co_await listener->accept();
+  *wasCalled = true;
+  auto eitherEnds = caller->pumpTo(*store).exclusiveJoin(store->pumpTo(*caller));
+  co_await kj::mv(eitherEnds);
+}
+
+TEST(LocalSocket, ARelayWithTheUidOfBothEndsIsRefused) {
+  // As from a container that shares the network but has no keys.
+  LocalWorld w;
+  w.start();
+  auto& sockets = *localSocketsOf(*w.plain);
+  auto tcp = w.wait(w.plain->listen("127.0.0.1:0"));
+  auto listener = sockets.listenBeside(*tcp);
+  auto toStore = sockets.connectBeside(w.address);
+  ASSERT_NE(toStore.get(), nullptr);
+  bool wasCalled = false;
+  auto relay = relayOneCaller(listener.get(), kj::mv(toStore), &wasCalled);
+  w.client.host.relayedTo = tcp->address().cStr();
+  EXPECT_EQ(w.localConnectionsWhileCalling(), 0U);
+  EXPECT_TRUE(wasCalled);
 }
 
 TEST(LocalSocket, AnotherServerOnTheSocketIsRefused) {
