@@ -1,6 +1,7 @@
 #include "nameserver/meta/stored_versions.h"
 
 #include "common/cluster/versions.h"
+#include "nameserver/meta/record_bytes.h"
 
 namespace dfs::meta {
 namespace {
@@ -12,7 +13,9 @@ void putDataEpoch(Store& store) {
 }
 
 void putDataVersion(Store& store, InodeId ino, uint64_t count) {
-  store.put(Table::META, key(MetaKey::DATA_VERSION, ino.value), encodeNumber(count));
+  auto leap = static_cast<uint8_t>(store.history().leap);
+  store.put(Table::META, key(MetaKey::DATA_VERSION, ino.value),
+            Writer().u8(leap).u64(count).done());
 }
 
 }  // namespace
@@ -22,7 +25,14 @@ uint64_t dataEpoch(Store& store) {
 }
 
 uint64_t storedDataVersion(Store& store, InodeId ino) {
-  return store.number(Table::META, key(MetaKey::DATA_VERSION, ino.value));
+  KJ_IF_MAYBE(value, store.get(Table::META, key(MetaKey::DATA_VERSION, ino.value))) {
+    Reader record(*value);
+    uint32_t leap = record.u8();
+    auto count = record.endWith(record.u64());
+    // After a backup was loaded, terms and log indexes begin again, so earlier counts would return.
+    if (leap == store.history().leap) return count;
+  }
+  return 0;
 }
 
 void startDataEpoch(Store& store) {

@@ -15,8 +15,8 @@ inline constexpr uint64_t kFromStateMachine = uint64_t(1) << 63;
 // Set in the epochs and counts that are chosen here, and in no term or count of a leader.
 
 uint64_t dataEpoch(Store& store);  // 0: none
-uint64_t storedDataVersion(Store& store,
-                           InodeId ino);  // 0 if it was never stored, which is a count too
+uint64_t storedDataVersion(Store& store, InodeId ino);
+// 0, which is a count too, if none was stored since the last restore (N6).
 
 void startDataEpoch(
     Store& store);  // if there is none, the format allows it, and all holders are recorded

@@ -115,5 +115,19 @@ TEST(StoredVersions, ARestoreEndsTheEpochForGood) {
   EXPECT_GT(w.epoch(), first);
 }
 
+TEST(StoredVersions, ACountFromBeforeARestoreMayBeUsedAgain) {
+  VersionedWorld w;
+  w.raise();
+  w.completeHolders();
+  w.addHolder(1);
+  w.removeHolder(1, 77);
+  EXPECT_EQ(w.run([](auto d) { d.setLeapAhead(1); }).err, Errno::OK);
+  w.completeHolders();
+  EXPECT_EQ(w.version(), 0U);
+  w.addHolder(2);
+  w.removeHolder(2, 77);
+  EXPECT_EQ(w.version(), 77U);
+}
+
 }  // namespace
 }  // namespace dfs
