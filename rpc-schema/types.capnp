@@ -100,8 +100,8 @@ struct Credentials {
 }
 
 struct DataVersion {
-  # Of a file's contents (V7): differs whenever bytes may differ from those read before. Compare for
-  # equality only. In a group, `term` is the data epoch, which outlasts leaders (V13).
+  # Of a file's contents (V7): differs whenever bytes may differ from those read before. Within one
+  # `term`, later bytes have a higher count. In a group, `term` is from the data epoch, which outlasts leaders (V13).
   term @0 :UInt64;
   count @1 :UInt64;
   rewrite @2 :UInt64;  # the count at the last change that was no append; 0: unknown

@@ -9,6 +9,9 @@
 namespace dfs {
 namespace {
 
+// Clients order the counts of one `term`, and a command's count is above a leader's later ones.
+constexpr uint64_t kTermOfCommands = uint64_t(1) << 62;
+
 uint64_t dataEpochOf(Queries& queries, const Holders& holders) {
   if (!holders.active()) return 0;
   auto store = queries.store();
@@ -35,8 +38,9 @@ void DurableVersions::toWire(InodeId ino, schema::DataVersion::Builder to) {
   auto epoch = dataEpochOf(queries_, holders_);
   if (epoch == 0) return;
   auto store = queries_.store();
-  to.setTerm(epoch);
   if (!holders_.mayHaveWriter(ino)) to.setCount(meta::storedDataVersion(store, ino));
+  bool isFromCommand = (to.getCount() & meta::kFromStateMachine) != 0;
+  to.setTerm(isFromCommand ? epoch | kTermOfCommands : epoch);
 }
 
 void DurableVersions::leaseEnded(InodeId ino) {

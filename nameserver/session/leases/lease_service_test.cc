@@ -1,5 +1,6 @@
 #include "nameserver/session/leases/lease_service.h"
 
+#include "common/cluster/versions.h"
 #include "tests/support/nameserver/session_layers.h"
 
 namespace dfs::sessions_test {
@@ -44,6 +45,32 @@ TEST(LeaseService, TheEndOfALeaseFromAnEarlierTermMovesTheDataVersion) {
   auto before = r.leases.versions().countOf(kFileF);
   r.leases.finishReclaim(kSessionA, {});
   EXPECT_NE(r.leases.versions().countOf(kFileF), before);
+}
+
+TEST(LeaseService, AnOlderDataVersionNeverLooksNewer) {
+  Rig<LeaseLayer> r({{kSessionA}, std::vector<Holder>{}});
+  r.commit([](auto what) { what.setRaiseFormat(kNameStoreFormat); });
+  std::vector<schema::DataVersion::Builder> told;
+  auto describe = [&]() {
+    auto now = r.make<schema::DataVersion>();
+    r.leases.describeVersion(kFileF, now);
+    for (auto older : told)
+      EXPECT_TRUE(older.getTerm() != now.getTerm() || older.getCount() < now.getCount());
+    told.push_back(now);
+  };
+  describe();
+  for (uint64_t size : {5, 3}) {
+    r.commit([size](schema::Command::Do::Builder what) {  // without a lease
+      auto setattr = what.initSetattr();
+      setattr.setIno(kFileF.value);
+      setattr.getSet().setSize(true);
+      setattr.setSize(size);
+    });
+    describe();
+  }
+  r.hold(kSessionA, kFileF);
+  r.leases.noteGranted(kFileF, kSessionA);
+  describe();
 }
 
 }  // namespace
