@@ -3,8 +3,8 @@
 // invalidation (M), the seals of mirrors (E3), replies and full disks (R5) all follow from it. A new
 // command does not compile until traitsOf() describes it.
 //
-// Thread: any. The state machine uses changed() and `entries`, so for a command that is in logs
-// already they must stay as they are.
+// Thread: any. The state machine uses changed(), `entries` and `changesContents`, so for a command
+// that is in logs already they must stay as they are.
 
 #include "common/base/ids.h"
 
