@@ -199,9 +199,9 @@ using BatchErrors = HostileBatches::Errors;
 
 TEST(RestrictedBatches, A22OnlyRootSquashAloneWritesBehind) {
   HostileBatches c;
-  for (const Restrictions& restrictions :
-       {Restrictions{.path = "/in"}, Restrictions{.readOnly = true, .rootSquash = true},
-        Restrictions{.fixedUser = true, .uid = 5, .gid = 5}}) {
+  for (const Restrictions& restrictions : {Restrictions{.path = "/in"}, Restrictions{.path = "/"},
+                                           Restrictions{.readOnly = true, .rootSquash = true},
+                                           Restrictions{.fixedUser = true, .uid = 5, .gid = 5}}) {
     c.restrict(restrictions);
     auto session = c.squashedSession();
     EXPECT_FALSE(session->takesOrdered);

@@ -88,8 +88,8 @@ Errno Confinement::lease(InodeId ino) {
 
 bool Confinement::mayWriteBehind() {
   auto& restrictions = tree_.restrictions();
-  return tree_.top() == kRootInode && !restrictions.readOnly && !restrictions.fixedUser &&
-         queries_.store().supports(Feature::RESTRICTED_WRITE_BEHIND);
+  return restrictions.rootSquash && tree_.top() == kRootInode && !restrictions.readOnly &&
+         !restrictions.fixedUser && queries_.store().supports(Feature::RESTRICTED_WRITE_BEHIND);
 }
 
 bool Confinement::mayHold(InodeId ino) {
