@@ -360,6 +360,13 @@ TEST(RestrictedBatches, A22AReplayUsesOnlyNumbersThatItsMachineLeftUnused) {
   EXPECT_EQ(replay(c.first + 2), Errno::OK);
   EXPECT_EQ(replay(c.first + 1), Errno::INVAL) << "it was spent with the higher one";
   EXPECT_EQ(replay(c.first + 3), Errno::OK);
+  auto unnamed = [&](What what) {
+    fillCreate(what, c.out, "");
+    what.getCreate().setIno(theirs + (1U << 30));
+    what.getCreate().setReplayed(true);
+    what.getCreate().setUnnamed(true);
+  };
+  EXPECT_EQ(successor->apply(unnamed), Errno::PERM);
 }
 
 }  // namespace

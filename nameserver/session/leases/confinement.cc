@@ -178,8 +178,9 @@ Errno Confinement::changeName(uint64_t directory, Bytes name) {
 }
 
 Errno Confinement::create(schema::Create::Reader create) {
-  // The state machine checks the number of a replayed one (meta/spare_inodes.h).
-  bool isRefused = createsPrivilege(create) || (create.getReplayed() && !mayWriteBehind());
+  // The state machine checks the number of a replayed one that has a name (meta/spare_inodes.h).
+  bool mayReplay = mayWriteBehind() && !create.getUnnamed();
+  bool isRefused = createsPrivilege(create) || (create.getReplayed() && !mayReplay);
   return firstError(changeName(create.getParent(), create.getName()),
                     isRefused ? Errno::PERM : Errno::OK);
 }
