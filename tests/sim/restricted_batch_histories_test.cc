@@ -164,6 +164,15 @@ struct HostileBatches : Restricted {
   static Fill chmod(uint64_t ino, uint32_t mode) {
     return [=](What what) { fillChmod(what, InodeId(ino), mode); };
   }
+  static Fill rename(InodeId from, const std::string& name, InodeId to, const std::string& toName) {
+    return [=](What what) {
+      auto fields = what.initRename();
+      fields.setFromParent(from.value);
+      fields.setFromName(asBytes(name));
+      fields.setToParent(to.value);
+      fields.setToName(asBytes(toName));
+    };
+  }
   template <typename Request> void fillBatch(Request& request, const std::vector<Fill>& fills) {
     // As root, and dated 1970.
     auto list = request.initCommands(fills.size());
@@ -334,6 +343,27 @@ TEST(RestrictedBatches, A22AQuotaCountsCreatesInDirectoriesOfTheSameBatch) {
   }
   EXPECT_EQ(std::ranges::count(refusals, Errno::QUOTA), 1);
   EXPECT_LE(created, kLimit + 2 * kReservedInodesMax) << "for its two sessions";
+}
+
+TEST(RestrictedBatches, A22AUserAttributeDoesNotEndTheRightToALease) {
+  constexpr uint32_t kGroup = 100;
+  HostileBatches c;
+  auto shared = c.mkdir(c.in, "shared", 0775);
+  ASSERT_TRUE(
+      c.get(c.vfs(0).setattr(shared, {.gid = true, .to = {.gid = kGroup}}, nullptr, {})).ok());
+  c.begin();
+  auto lookup = c.s->server.lookupRequest();
+  lookup.setParent(c.in.value);
+  lookup.setName(asBytes("shared"));
+  lookup.setOwn(true);
+  ASSERT_NE(c.s->ask(lookup).getGrant(), 0U);
+  auto set = c.s->applying([&](What what) {
+    what.initSetxattr().setIno(shared.value);
+    what.getSetxattr().setName(asBytes("user.x"));
+  });
+  set.getCommand().getCredentials().setGid(kGroup);
+  ASSERT_EQ(c.s->ask(set).getOutcome().getErr(), Errno::OK);
+  EXPECT_EQ(c.send({c.rename(c.in, "shared", c.in, "renamed")}), BatchErrors());
 }
 
 TEST(RestrictedBatches, A22AReplayUsesOnlyNumbersThatItsMachineLeftUnused) {

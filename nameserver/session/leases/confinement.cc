@@ -2,6 +2,7 @@
 
 #include "common/cluster/versions.h"
 #include "common/posix/restricted_commands.h"
+#include "common/posix/xattr.h"
 #include "common/text/split.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/snapshot_queries.h"
@@ -9,9 +10,11 @@
 namespace dfs {
 namespace {
 
-bool isWritableWithoutRoot(const InodeAttr& directory) {
+bool isWritableWithoutRoot(Queries& queries, const InodeAttr& directory) {
   // By some user, since a squashed client can assert any other id. An owner can change the mode.
-  bool byGroup = directory.gid != 0 && !directory.xattrs && (directory.mode & 030) == 030;
+  // Nothing that a holder may do, such as setting a user attribute, must change the answer (D2).
+  bool hasAcl = directory.xattrs && queries.getxattr(directory.ino, kAccessAclName).ok();
+  bool byGroup = directory.gid != 0 && !hasAcl && (directory.mode & 030) == 030;
   return directory.uid != 0 || byGroup || (directory.mode & 03) == 03;
 }
 
@@ -98,7 +101,7 @@ bool Confinement::mayHold(InodeId ino) {
   if (attr->kind != schema::Kind::DIRECTORY) return lease(ino) == Errno::OK;
   // The root has a hidden name, and every path begins there.
   return mayWriteBehind() && ino != kRootInode && tree_.reach(ino) == Errno::OK &&
-         isWritableWithoutRoot(*attr);
+         isWritableWithoutRoot(queries_, *attr);
 }
 
 bool Confinement::isUnusedNumber(InodeId ino) {
