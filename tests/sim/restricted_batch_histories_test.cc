@@ -366,6 +366,42 @@ TEST(RestrictedBatches, A22AUserAttributeDoesNotEndTheRightToALease) {
   EXPECT_EQ(c.send({c.rename(c.in, "shared", c.in, "renamed")}), BatchErrors());
 }
 
+TEST(RestrictedBatches, A22AWaitingBatchMovesNothingUnderAnotherQuota) {
+  using schema::Kind;
+  HostileBatches c;
+  ASSERT_EQ(c.get(c.vfs(0).quotas().set(c.out, {1U << 30, 100}, {})), Errno::OK);
+  c.begin();
+  auto target = c.first, tree = c.first + 1, fifo = c.first + 2;
+  ASSERT_EQ(c.send({c.create(c.own, target, 0755, Kind::DIRECTORY),
+                    c.create(c.own, tree, 0755, Kind::DIRECTORY),
+                    c.create(c.own, fifo, 0644, Kind::FIFO)}),
+            BatchErrors());
+  auto release = [&](uint64_t ino) {
+    auto request = c.s->server.releaseRequest();
+    request.initLeases(1)[0].setIno(ino);
+    request.getLeases()[0].setSequence(1);
+    c.s->ask(request);
+  };
+  // The batch waits for a client that caches the FIFO and does not answer.
+  release(fifo);
+  ASSERT_TRUE(c.get(c.vfs(0).getattr(InodeId(fifo))).ok());
+  c.isolate(c.clientName(0));
+  auto request = c.s->server.applyInOrderRequest();
+  c.fillBatch(request, {c.rename(c.own, std::to_string(fifo), c.own, "fifo"),
+                        c.rename(c.own, std::to_string(tree), InodeId(target), "tree")});
+  auto waiting = request.send();
+  c.pass(50);
+
+  release(target);
+  ASSERT_EQ(rawRename(*c.s, c.own, std::to_string(target), c.out, "target"), Errno::OK);
+  auto made = c.s->ask(c.s->applying([&](What what) { fillCreate(what, InodeId(target), "f"); }));
+  ASSERT_NE(made.getParentGrant(), 0U);
+  c.unisolate(c.clientName(0));
+  auto answer = c.get<capnp::Response<schema::Session::ApplyInOrderResults>>(kj::mv(waiting));
+  EXPECT_TRUE(answer.hasOutcomes());
+  EXPECT_EQ(c.s->lookup(InodeId(target), "tree").getErr(), Errno::NO_ENT);
+}
+
 TEST(RestrictedBatches, A22AReplayUsesOnlyNumbersThatItsMachineLeftUnused) {
   HostileBatches c;
   c.begin();

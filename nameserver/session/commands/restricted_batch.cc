@@ -29,7 +29,9 @@ Errno RestrictedBatch::admit(Confinement& confinement, schema::Command::Reader c
 }
 
 bool RestrictedBatch::isStillAdmitted(Confinement& confinement) {
-  return std::ranges::all_of(existing_, [&](InodeId ino) { return holds(confinement, ino); });
+  // A directory may have been released, moved under another quota, and offered again.
+  return std::ranges::all_of(existing_, [&](InodeId ino) { return holds(confinement, ino); }) &&
+         std::ranges::all_of(moves_, [this](const Move& move) { return staysInQuota(move); });
 }
 
 Errno RestrictedBatch::admitCreate(Confinement& confinement, schema::Create::Reader create) {
@@ -44,13 +46,17 @@ Errno RestrictedBatch::admitCreate(Confinement& confinement, schema::Create::Rea
 }
 
 Errno RestrictedBatch::admitRename(schema::Rename::Reader rename) {
-  if (quotas_.quotaOf(existingAncestor(rename.getFromParent())) !=
-      quotas_.quotaOf(existingAncestor(rename.getToParent())))
-    return Errno::X_DEV;
+  Move move{existingAncestor(rename.getFromParent()), existingAncestor(rename.getToParent())};
+  if (!staysInQuota(move)) return Errno::X_DEV;
+  moves_.insert(move);
   // Also within one parent: a later command may take it further under its new name.
   auto moved = queries_.lookup(InodeId(rename.getFromParent()), rename.getFromName());
   if (moved.ok() && moved->kind == schema::Kind::DIRECTORY) mayMoveDirectory_ = true;
   return Errno::OK;
+}
+
+bool RestrictedBatch::staysInQuota(const Move& move) {
+  return move.first == move.second || quotas_.quotaOf(move.first) == quotas_.quotaOf(move.second);
 }
 
 bool RestrictedBatch::holds(Confinement& confinement, InodeId ino) {

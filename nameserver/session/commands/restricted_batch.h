@@ -15,6 +15,7 @@
 
 #include <map>
 #include <set>
+#include <utility>
 #include <vector>
 
 namespace dfs {
@@ -32,8 +33,11 @@ class RestrictedBatch {
   bool mayMoveDirectory() const { return mayMoveDirectory_; }
 
  private:
+  using Move = std::pair<InodeId, InodeId>;  // from and to, as their nearest existing ancestors
+
   Errno admitCreate(Confinement& confinement, schema::Create::Reader create);
   Errno admitRename(schema::Rename::Reader rename);
+  bool staysInQuota(const Move& move);
   bool holds(Confinement& confinement, InodeId ino);
   InodeId existingAncestor(uint64_t directory) const;  // or itself
 
@@ -45,6 +49,7 @@ class RestrictedBatch {
   const size_t sessionsOfMachine_;
 
   std::set<InodeId> existing_;
+  std::set<Move> moves_;
   std::map<InodeId, InodeId> created_;  // with its nearest existing ancestor
   std::vector<kj::Own<QuotaAdmission::InFlight>> overdrafts_;
   bool mayMoveDirectory_ = false;
