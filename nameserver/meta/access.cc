@@ -2,6 +2,7 @@
 
 #include "common/cluster/versions.h"
 #include "nameserver/meta/record_bytes.h"
+#include "nameserver/meta/spare_inodes.h"
 #include "nameserver/meta/upgrade.h"
 
 #include <algorithm>
@@ -277,6 +278,7 @@ void revokeMachine(Store& store, const MachineId& id, int64_t nowSec) {
   machine.revokedSec = nowSec;
   machine.revokedUnder = subjectOf(tables.record().authorities.at(0)).value_or(Subject()).key;
   putMachine(store, id, machine);
+  dropSpareInodes(store, id);
 }
 
 void voidInvitations(Store& store) {

@@ -32,12 +32,12 @@ uint64_t spareRangeOf(Store& store, const MachineId& machine, InodeId ino) {
   return holds ? keyNumber(at->key(), 3) : 0;
 }
 
-void dropLowestSpareRanges(Store& store, const MachineId& machine) {
+void dropLowestSpareRanges(Store& store, const MachineId& machine, size_t kept) {
   std::vector<uint64_t> lasts;
   auto prefix = key(MetaKey::SPARE_INODES, machine.high, machine.low);
   for (auto at = store.from(Table::META, prefix); hasPrefix(*at, prefix); at->next())
     lasts.push_back(keyNumber(at->key(), 3));
-  for (size_t i = 0; i + kSpareRangesPerMachineMax < lasts.size(); ++i)
+  for (size_t i = 0; i + kept < lasts.size(); ++i)
     store.erase(Table::META, spareKey(machine, lasts[i]));
 }
 
@@ -45,7 +45,8 @@ void dropLowestSpareRanges(Store& store, const MachineId& machine) {
 
 void keepSpareInodes(Store& store, SessionId session) {
   auto machine = restrictedMachineOf(store, session);
-  if (!machine) return;
+  // A revocation is committed first, and ends the sessions afterwards.
+  if (!machine || AccessTables(store).machine(*machine).value().revoked) return;
   std::vector<uint64_t> lasts;
   auto prefix = key(session.value, RangeKind::INODES);
   for (auto at = store.from(Table::OWNED, prefix);
@@ -55,7 +56,11 @@ void keepSpareInodes(Store& store, SessionId session) {
     auto range = store.read<RangeRecord>(Table::INODE_RANGE, key(last));
     store.put(Table::META, spareKey(*machine, last), encodeNumber(range.first));
   }
-  dropLowestSpareRanges(store, *machine);
+  dropLowestSpareRanges(store, *machine, kSpareRangesPerMachineMax);
+}
+
+void dropSpareInodes(Store& store, const MachineId& machine) {
+  dropLowestSpareRanges(store, machine, 0);
 }
 
 bool mayReplayInode(Store& store, SessionId session, InodeId ino) {

@@ -18,4 +18,6 @@ bool mayReplayInode(Store& store, SessionId session, InodeId ino);
 // A replay goes upwards, so this also spends the lower numbers of the range.
 void spendSpareInode(Store& store, SessionId session, InodeId ino);
 
+void dropSpareInodes(Store& store, const MachineId& machine);  // when it is revoked
+
 }  // namespace dfs::meta

@@ -3,6 +3,7 @@
 
 #include "common/base/limits.h"
 #include "common/posix/xattr.h"
+#include "nameserver/meta/store.h"
 #include "tests/sim/crash_records.h"
 #include "tests/sim/restricted_history.h"
 
@@ -433,6 +434,34 @@ TEST(RestrictedBatches, A22AReplayUsesOnlyNumbersThatItsMachineLeftUnused) {
     what.getCreate().setUnnamed(true);
   };
   EXPECT_EQ(successor->apply(unnamed), Errno::PERM);
+}
+
+TEST(RestrictedBatches, A22ARevokedMachineLeavesNoSpareNumbers) {
+  HostileBatches c;
+  c.begin();
+  auto hasSpares = [&]() {
+    auto store = c.member(0)->queries().store();
+    return store.hasAny(meta::Table::META, meta::key(meta::MetaKey::SPARE_INODES));
+  };
+  auto live = c.squashedSession();
+  ASSERT_NE(c.allot(*live), 0U);
+  auto died = live->nameServer.diedRequest();
+  died.setSession(c.s->id);
+  ASSERT_EQ(live->ask(died).getErr(), Errno::OK);
+  ASSERT_TRUE(hasSpares());
+  ASSERT_EQ(c.revoke(c.clientName(1)).getErr(), Errno::OK);
+  ASSERT_TRUE(c.passUntil(
+      [&]() { return c.member(0)->queries().session(SessionId(live->id)) == nullptr; }, 30'000));
+  EXPECT_FALSE(hasSpares());
+}
+
+TEST(RestrictedBatches, A22OneCallAllotsNoMoreThanAMountAsksFor) {
+  HostileBatches c;
+  c.begin();
+  auto request = c.s->server.allotRequest();
+  request.setInodes(4097);
+  EXPECT_EQ(c.s->ask(request).getErr(), Errno::INVAL);
+  EXPECT_EQ(c.allot(*c.s), c.first + 4096);
 }
 
 }  // namespace
