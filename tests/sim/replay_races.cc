@@ -8,6 +8,7 @@
 //   4. After a crash with a prompt successor nothing is lost, their first look finds all of it, and
 //      client 0 keeps its lock.
 
+#include "common/cluster/enrollment.h"
 #include "tests/sim/crash_records.h"
 #include "tests/sim/run.h"
 #include "tests/sim/workload.h"
@@ -22,12 +23,15 @@ namespace {
 
 class ReplayRaces {
  public:
-  ReplayRaces(uint64_t seed, uint32_t nameservers)
-      : cluster_(seed, {.stores = 1,
-                        .clients = 3,
-                        .replicas = 1,
-                        .delaysNames = true,
-                        .nameservers = nameservers}) {}
+  ReplayRaces(uint64_t seed, uint32_t nameservers, bool isSquashed)
+      : isSquashed_(isSquashed),
+        cluster_(seed,
+                 {.stores = 1,
+                  .clients = 3,
+                  .replicas = 1,
+                  .delaysNames = true,
+                  .nameservers = nameservers,
+                  .security = isSquashed ? std::optional(SecurityMode::CLOSED) : std::nullopt}) {}
 
   RunResult run() {
     auto failure = kj::runCatchingExceptions([this]() {
@@ -57,16 +61,8 @@ class ReplayRaces {
 
   Vfs& vfs(uint32_t client) { return *cluster_.client(client).vfs; }
   Vfs& other() { return vfs(1 + random_.below(2)); }
-  template <typename T> std::optional<T> within(uint64_t ms, kj::Promise<T> promise) {
-    // In finer steps than SimCluster's, or a replay would be over after the others' first call.
-    for (uint64_t waited = 0; !promise.poll(cluster_.world.scope); waited += 1 + waited / 50) {
-      if (waited >= ms) return std::nullopt;
-      cluster_.pass(1 + waited / 50);
-    }
-    return promise.wait(cluster_.world.scope);
-  }
   template <typename T> T get(kj::Promise<T> promise) {
-    auto result = within(120'000, kj::mv(promise));
+    auto result = cluster_.promptly(120'000, kj::mv(promise));
     KJ_REQUIRE(result.has_value(), "a call does not end");
     return kj::mv(*result);
   }
@@ -88,9 +84,10 @@ class ReplayRaces {
 
   void prepare() {
     // With an older format the mount checks the preconditions itself, so only without a race.
-    bool isNewest = !onlyLook_ || random_.chance(50);
+    bool isNewest = isSquashed_ || !onlyLook_ || random_.chance(50);
     cluster_.configureName = [=](uint32_t, NameServerOptions& to) { to.newestFormat = isNewest; };
     cluster_.create();
+    if (isSquashed_) squashClient0();
     records_.beginRecording(cluster_);
     auto lock = *get(vfs(0).create(kRootInode, "lock", 0644, O_RDWR | O_CREAT, {}));
     lock_ = lock.opened.handle;
@@ -108,6 +105,30 @@ class ReplayRaces {
     }
     cluster_.pass(7'000);  // the files are committed; after an fsync their renames would wait
     cluster_.world.network.setDelayUs(20, random_.chance(50) ? 300 : 3'000);
+  }
+
+  void squashClient0() {
+    cluster_.pass(3'000);  // until the servers are listed
+    KJ_REQUIRE(get(vfs(1).setattr(kRootInode, chmodTo(0777), nullptr, {})).ok());
+    auto connection = get<kj::Own<Connection>>(cluster_.dialTo());
+    auto door = connection->bootstrap().castAs<schema::NameDoor>();
+    auto request = door.securityRequest().send().getSecurity().inviteRequest();
+    request.setRole(Role::CLIENT);
+    toWire(Restrictions{.rootSquash = true}, request.initRestrictions());
+    request.setCount(1);
+    request.setSeconds(3'600);
+    auto answer = get<capnp::Response<schema::Security::InviteResults>>(request.send());
+    auto invitation = parseInvitation(answer.getInvitation().cStr()).value();
+    auto name = cluster_.clientName(0);
+    auto process = cluster_.machineOf(name).process("/join");
+    auto joined =
+        get<Enrollment>(enroll(process->plainEnv(), invitation, newPrivateKey(), name, 20'000));
+    KJ_REQUIRE(joined.err == Errno::OK, joined.why);
+    cluster_.done(10'000, vfs(0).detach());
+    cluster_.killClient(0);
+    cluster_.machineOf(name).keys.value().all = {joined.keys};
+    cluster_.startClient(0);
+    KJ_REQUIRE(cluster_.passUntil([this]() { return cluster_.client(0).attached; }, 30'000));
   }
 
   InodeId mineAt(const Place& place) {
@@ -152,7 +173,7 @@ class ReplayRaces {
   }
 
   template <typename T> std::optional<T> soon(kj::Promise<T> call, const std::string& what) {
-    auto result = within(100, kj::mv(call));
+    auto result = cluster_.promptly(100, kj::mv(call));
     journal_.note("client 0: " + what + (result ? "" : ": given up"));
     return result;
   }
@@ -204,7 +225,8 @@ class ReplayRaces {
   void interrupt() {
     auto whileAway = [this]() {
       if (interruption_ != CRASH) outlastSession();
-      if (random_.chance(25)) restartLeader();
+      // In the grace period a squashed successor replays, which does not promise 4 (A22).
+      if (random_.chance(25) && !(isSquashed_ && interruption_ == CRASH)) restartLeader();
       cluster_.unisolate(cluster_.clientName(0));
     };
     if (interruption_ == PARTITION) {
@@ -379,6 +401,7 @@ class ReplayRaces {
     for (auto& end : cluster_.unexpectedEnds) journal_.fail(end);
   }
 
+  const bool isSquashed_;  // client 0
   CrashRecords records_;
   SimCluster cluster_;
   SimRandom& random_ = cluster_.world.random;
@@ -400,7 +423,11 @@ class ReplayRaces {
 }  // namespace
 
 RunResult runReplayRaces(uint64_t seed, uint32_t nameservers) {
-  return ReplayRaces(seed, nameservers != 0 ? nameservers : seed % 3 == 0 ? 3 : 1).run();
+  return ReplayRaces(seed, nameservers != 0 ? nameservers : seed % 3 == 0 ? 3 : 1, false).run();
+}
+
+RunResult runSquashedReplayRaces(uint64_t seed, uint32_t nameservers) {
+  return ReplayRaces(seed, nameservers != 0 ? nameservers : seed % 3 == 0 ? 3 : 1, true).run();
 }
 
 }  // namespace dfs

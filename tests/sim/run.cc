@@ -36,16 +36,6 @@ SimShape shapeOf(SimRandom& random, uint32_t nameservers) {
   return shape;
 }
 
-void expectNoContradiction(SimCluster& cluster, Journal& journal) {
-  // What clients answer ahead is what the name server says later.
-  for (uint32_t i = 0; i < cluster.clients(); ++i) {
-    auto& c = cluster.client(i);
-    if (c.vfs.get() == nullptr) continue;
-    bool none = c.vfs->describe().find("\"contradicted\":0,") != std::string::npos;
-    if (!none) journal.fail(c.machine + " has told what did not become true");
-  }
-}
-
 void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faults,
              const RunPlan& plan, RunResult& result) {
   work.prepare();

@@ -34,4 +34,7 @@ RunResult runReplayRaces(uint64_t seed, uint32_t nameservers = 0);
 // A mount crashes or loses its session with queued changes, and others work on the same names (D5).
 // 0: three for every third seed, else one.
 
+RunResult runSquashedReplayRaces(uint64_t seed, uint32_t nameservers = 0);
+// The same in a secure cluster, where that mount is restricted by root squash (A22).
+
 }  // namespace dfs

@@ -17,6 +17,7 @@
 #include <rpc-schema/admin.capnp.h>
 
 #include <deque>
+#include <optional>
 #include <vector>
 
 namespace dfs {
@@ -121,6 +122,8 @@ class SimCluster {
   bool passUntil(kj::Function<bool()> done, uint64_t ms);
   template <typename T> kj::Maybe<T> within(uint64_t ms, kj::Promise<T> promise);
   // Null: it was not there in time. What it throws is thrown.
+  template <typename T> std::optional<T> promptly(uint64_t ms, kj::Promise<T> promise);
+  // The same in finer steps, so that hardly any time passes after the result is there.
   bool done(uint64_t ms, kj::Promise<void> promise);
 
   std::string trouble();  // why it is not healthy; empty: it is
@@ -175,6 +178,14 @@ template <typename T> kj::Maybe<T> SimCluster::within(uint64_t ms, kj::Promise<T
   kj::Maybe<T> value;
   if (!done(ms, promise.then([&value](T&& t) { value = kj::mv(t); }))) return nullptr;
   return kj::mv(value);
+}
+
+template <typename T> std::optional<T> SimCluster::promptly(uint64_t ms, kj::Promise<T> promise) {
+  for (uint64_t waited = 0; !promise.poll(world.scope); waited += 1 + waited / 50) {
+    if (waited >= ms) return std::nullopt;
+    pass(1 + waited / 50);
+  }
+  return promise.wait(world.scope);
 }
 
 }  // namespace dfs

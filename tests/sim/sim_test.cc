@@ -1,49 +1,12 @@
-// Runs of the simulator. DFS_SIM_SEEDS: how many seeds (30); DFS_SIM_SEED: this one alone, with
-// its journal; DFS_SIM_FIRST: where to begin (1); DFS_SIM_NAMESERVERS: so many in every run.
+// Runs of the simulator, for 30 seeds of each kind unless the environment says otherwise (seeds.h).
 
 #include "tests/sim/run.h"
-
-#include <kj/debug.h>
+#include "tests/sim/seeds.h"
 
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
 namespace dfs {
 namespace {
-
-uint64_t fromEnvironment(const char* name, uint64_t otherwise) {
-  auto value = getenv(name);
-  return value == nullptr ? otherwise : strtoull(value, nullptr, 10);
-}
-
-void quietLog() {
-  // What servers and clients say amid faults is expected, and there is much of it.
-  bool loud = getenv("DFS_SIM_LOUD") != nullptr;
-  kj::_::Debug::setLogLevel(loud ? kj::LogSeverity::INFO : kj::LogSeverity::FATAL);
-}
-
-void runSeeds(RunResult (*run)(uint64_t seed, uint32_t nameservers)) {
-  quietLog();
-  uint64_t only = fromEnvironment("DFS_SIM_SEED", 0);
-  uint64_t first = only != 0 ? only : fromEnvironment("DFS_SIM_FIRST", 1);
-  uint64_t count = only != 0 ? 1 : fromEnvironment("DFS_SIM_SEEDS", 30);
-  auto nameservers = static_cast<uint32_t>(fromEnvironment("DFS_SIM_NAMESERVERS", 0));
-  for (uint64_t seed = first; seed < first + count; ++seed) {
-    auto result = run(seed, nameservers);
-    if (only != 0) {
-      for (auto& line : result.lines) printf("%s\n", line.c_str());
-      printf("seed %lu: %s; %lu virtual ms, trace %016lx\n", seed, result.about.c_str(),
-             result.virtualMs, result.trace);
-    }
-    for (auto& failure : result.failures) {
-      ADD_FAILURE() << failure << "\n  " << result.about << "\n  replay: DFS_SIM_SEED=" << seed
-                    << " DFS_SIM_NAMESERVERS=" << nameservers << " dfs_sim_test --gtest_filter=Simulator."
-                    << testing::UnitTest::GetInstance()->current_test_info()->name();
-      if (only == 0) break;
-    }
-  }
-}
 
 TEST(Simulator, PromisesHoldUnderFaults) {
   runSeeds(runSeed);

@@ -16,4 +16,13 @@ void Journal::fail(const std::string& what) {
   failures_.push_back(lines_.back());
 }
 
+void expectNoContradiction(SimCluster& cluster, Journal& journal) {
+  for (uint32_t i = 0; i < cluster.clients(); ++i) {
+    auto& c = cluster.client(i);
+    if (c.vfs.get() == nullptr) continue;
+    bool none = c.vfs->describe().find("\"contradicted\":0,") != std::string::npos;
+    if (!none) journal.fail(c.machine + " has told what did not become true");
+  }
+}
+
 }  // namespace dfs

@@ -29,6 +29,9 @@ class Journal {
   uint64_t hash_ = 0xcbf29ce484222325;
 };
 
+void expectNoContradiction(SimCluster& cluster, Journal& journal);
+// What clients answer ahead is what the name server says later.
+
 class Workload {
  public:
   virtual ~Workload() noexcept(false) {}

@@ -1,0 +1,53 @@
+#pragma once
+// Runs a test for many seeds. DFS_SIM_SEEDS: how many; DFS_SIM_SEED: this one alone, with its
+// journal; DFS_SIM_FIRST: where to begin (1); DFS_SIM_NAMESERVERS: so many in every run.
+
+#include "tests/sim/run.h"
+
+#include <kj/debug.h>
+
+#include <gtest/gtest.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <functional>
+
+namespace dfs {
+
+inline uint64_t fromEnvironment(const char* name, uint64_t otherwise) {
+  auto value = getenv(name);
+  return value == nullptr ? otherwise : strtoull(value, nullptr, 10);
+}
+
+inline void quietLog() {
+  // What servers and clients say amid faults is expected, and there is much of it.
+  bool loud = getenv("DFS_SIM_LOUD") != nullptr;
+  kj::_::Debug::setLogLevel(loud ? kj::LogSeverity::INFO : kj::LogSeverity::FATAL);
+}
+
+inline void runSeeds(const std::function<RunResult(uint64_t seed, uint32_t nameservers)>& run,
+                     uint64_t seeds = 30) {
+  auto* test = testing::UnitTest::GetInstance()->current_test_info();
+  quietLog();
+  uint64_t only = fromEnvironment("DFS_SIM_SEED", 0);
+  uint64_t first = only != 0 ? only : fromEnvironment("DFS_SIM_FIRST", 1);
+  uint64_t count = only != 0 ? 1 : fromEnvironment("DFS_SIM_SEEDS", seeds);
+  auto nameservers = static_cast<uint32_t>(fromEnvironment("DFS_SIM_NAMESERVERS", 0));
+  for (uint64_t seed = first; seed < first + count; ++seed) {
+    auto result = run(seed, nameservers);
+    if (only != 0) {
+      for (auto& line : result.lines) printf("%s\n", line.c_str());
+      printf("seed %lu: %s; %lu virtual ms, trace %016lx\n", seed, result.about.c_str(),
+             result.virtualMs, result.trace);
+    }
+    for (auto& failure : result.failures) {
+      ADD_FAILURE() << failure << "\n  " << result.about << "\n  replay: DFS_SIM_SEED=" << seed
+                    << " DFS_SIM_NAMESERVERS=" << nameservers
+                    << " dfs_sim_test --gtest_filter=" << test->test_suite_name() << "."
+                    << test->name();
+      if (only == 0) break;
+    }
+  }
+}
+
+}  // namespace dfs
