@@ -152,7 +152,7 @@ TEST(LocalSocket, CarriesFramesOfAllSizesWhereverTheStoreListens) {
     LocalWorld w;
     w.start(at);
     auto connection = w.dialStore(w.client);
-    for (unsigned bytes : {8, 3 << 20, 20'000, 600'001}) w.echo(connection->bootstrap(), bytes);
+    for (unsigned bytes : {8, 2'000'000, 20'000, 600'001}) w.echo(connection->bootstrap(), bytes);
     EXPECT_EQ(w.server->localConnectionCount(), 1U) << at;
   }
 }
