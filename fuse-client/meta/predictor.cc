@@ -69,6 +69,10 @@ bool mayChown(const Rights& by, const InodeState& inode, schema::Setattr::Reader
   return by.uid == inode.uid && sameOwner && ownGroup;
 }
 
+bool isSetIdFile(schema::Attr::Reader attr) {
+  return attr.getKind() == schema::Kind::FILE && (attr.getMode() & (kSetUid | kSetGid)) != 0;
+}
+
 Prediction newAnswer(InodeId about) {
   Prediction foreseen{kj::heap<capnp::MallocMessageBuilder>(kAnswerWords)};
   foreseen.message->initRoot<schema::Session::ApplyResults>().initOutcome().setIno(about.value);
@@ -264,8 +268,8 @@ kj::Maybe<Prediction> Predictor::setattr(const Rights& by, schema::Setattr::Read
     bool times = fromWire(r.getAtime()).nsec < 1'000'000'000 && fromWire(r.getMtime()).nsec < 1'000'000'000;
     // Of a file the set-id bits go at once and for good: who is about to write to it must not find them after a power cut.
     bool refused = set.getMode() && old->getKind() == schema::Kind::SYMLINK;
-    bool trusted = old->getKind() == schema::Kind::FILE && (state.mode & (kSetUid | kSetGid)) != 0;
-    if (!owns(by, state) || !mayChown(by, state, r) || !times || refused || trusted) return nullptr;
+    if (!owns(by, state) || !mayChown(by, state, r) || !times || refused || isSetIdFile(*old))
+      return nullptr;
     setModeAndOwner(by, r, old->getKind() == schema::Kind::DIRECTORY, state);
     setTimes(r, now, state);
     auto foreseen = newAnswer(InodeId(r.getIno()));
@@ -285,7 +289,7 @@ kj::Maybe<Prediction> Predictor::setxattr(const Rights& by, schema::Setxattr::Re
   KJ_IF_MAYBE(old, own(InodeId(r.getIno()))) {
     auto state = stateOf(*old);
     bool refused = old->getKind() == schema::Kind::SYMLINK || (r.getCreate() && r.getReplace());
-    if (!owns(by, state) || refused || old->getXattrs()) return nullptr;
+    if (!owns(by, state) || refused || old->getXattrs() || isSetIdFile(*old)) return nullptr;
     auto foreseen = newAnswer(InodeId(r.getIno()));
     auto answer = foreseen.message->getRoot<schema::Session::ApplyResults>();
     answer.setAttr(*old);
