@@ -113,6 +113,7 @@ TEST(PageHistories, V13WhatIsReadRightAfterTheWritersUnmountStays) {
   c.killClient(1);
   EXPECT_FALSE(c.isKept('b'));
   c.pass(1000);
+  EXPECT_EQ(c.readCached(), c.all('b'));  // a reader that had the file open may fetch it twice
   c.changeLeader(KeptPages::Stop::PLANNED);
   EXPECT_TRUE(c.isKept('b'));
 }
@@ -185,6 +186,7 @@ TEST(PageHistories, V13ASingleNameServerProvesNothing) {
 TEST(PageHistories, V13AGroupGrowsFromOneWhileALeaseIsHeld) {
   KeptPages c(1);
   c.overwriteAndCrash('b');
+  c.startClient(1);
   c.addName();
   c.addName();
   ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
