@@ -216,6 +216,7 @@ TEST(ListingHistories, M13AWalkThatStopsHasFetchedLittleMoreAndMovedNoAccessTime
   TreeWalks c;
   c.makeTree(6, 3, 0);
   std::vector<InodeId> second;
+  second.reserve(36);
   for (int n = 0; n < 36; ++n)
     second.push_back(c.find(0, {"d" + std::to_string(n / 6), "d" + std::to_string(n % 6)}));
   EXPECT_EQ(c.get<uint32_t>(c.walk(1, c.home, 1)), 42U);

@@ -23,6 +23,7 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <optional>
@@ -186,6 +187,10 @@ class SquashedMountRun {
     }
     auto& directory = directories[random_.below(directories.size())];
     auto& other = random_.chance(60) ? directory : directories[random_.below(directories.size())];
+    if (patienceMs == kPatienceMs) {
+      walkTo(client, directory);
+      walkTo(client, other);
+    }
     CommandTarget target{
         directory.ino, other.ino, randomEntryName(random_), randomEntryName(random_), {}};
     if (!lookUp(client, target.directory, target.name, patienceMs) ||
@@ -206,6 +211,19 @@ class SquashedMountRun {
                           command.initCredentials());
     fillRandomCommand(random_, target, command.getDo());
     return kj::mv(message);
+  }
+
+  void walkTo(uint32_t client, const InodeAttr& directory) {
+    // From the root: the directory's creation may still be in the other mount's queue.
+    auto tree = listTree(model_.queries());
+    auto path = std::ranges::find(tree, directory.ino, [](auto& one) {
+                  return one.second.attr.ino;
+                })->first;
+    for (size_t slash = 0, end = 0; slash < path.size(); slash = end) {
+      end = std::min(path.find('/', slash + 1), path.size());
+      lookUp(client, tree.at(path.substr(0, slash)).attr.ino,
+             path.substr(slash + 1, end - slash - 1), kPatienceMs);
+    }
   }
 
   bool lookUp(uint32_t client, InodeId directory, const std::string& name, uint64_t patienceMs) {
