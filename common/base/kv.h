@@ -31,13 +31,18 @@ inline constexpr size_t kKvKeyBytesMax = 500;
 
 class KvCursor {
   // Walks one table in order of keys. It ends with the next put(), erase() or commit(): make
-  // another.
+  // another. Any of its calls may read the disk, and so throw.
  public:
   virtual ~KvCursor() noexcept(false) {}
   virtual bool valid() = 0;   // false: past the last key
   virtual Bytes key() = 0;    // REQUIRES valid()
   virtual Bytes value() = 0;  // REQUIRES valid()
   virtual void next() = 0;    // REQUIRES valid()
+
+  virtual bool hasPrefix(Bytes prefix) {
+    // valid(), and the key begins so. Unlike valid(), it need not pass erased keys beyond the prefix.
+    return valid() && key().size() >= prefix.size() && key().slice(0, prefix.size()) == prefix;
+  }
 };
 
 class KvReader {

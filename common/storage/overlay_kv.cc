@@ -148,6 +148,7 @@ class OverlayKv final : public Kv {
   };
 
   class Cursor final : public KvCursor {
+    // It passes tombstones only when asked where it stands, and only as far as the answer needs.
    public:
     Cursor(OverlayKv& kv, uint8_t table, Bytes key)
         : kv_(kv),
@@ -158,12 +159,15 @@ class OverlayKv final : public Kv {
       for (size_t i = kv.frozen_.size(); i-- > 0;) {
         addLayer(kv.frozen_[i]->delta.tables[table], key);
       }
-      settle();
+      findLeast();
     }
 
-    bool valid() override {
+    bool valid() override { return hasPrefix({}); }
+    bool hasPrefix(Bytes bytes) override {
       KJ_ASSERT(generation_ == kv_.generation_, "a cursor was used after a write or a commit");
-      return valid_;
+      auto prefix = viewOf(bytes);
+      while (valid_ && isErased() && key_.substr(0, prefix.size()) <= prefix) advance();
+      return valid_ && key_.starts_with(prefix);
     }
     Bytes key() override {
       KJ_REQUIRE(valid());
@@ -176,8 +180,7 @@ class OverlayKv final : public Kv {
     }
     void next() override {
       KJ_REQUIRE(valid());
-      skip();
-      settle();
+      advance();
     }
 
    private:
@@ -191,32 +194,31 @@ class OverlayKv final : public Kv {
       if (at != layer.end()) above_.push_back({at, layer.end()});
     }
 
-    void settle() {
-      // Stands on the least key of all layers, if the topmost layer that has it does not erase it.
-      for (;;) {
-        valid_ = below_->valid();
-        top_ = nullptr;
-        if (valid_) key_ = viewOf(below_->key());
-        for (size_t i = above_.size(); i-- > 0;) {
-          auto& layer = above_[i];
-          if (layer.at == layer.end) continue;
-          if (valid_ && key_ < std::string_view(layer.at->first)) continue;
-          valid_ = true;
-          key_ = layer.at->first;
-          top_ = &layer.at->second;
-        }
-        if (!valid_ || top_ == nullptr || *top_) return;
-        skip();
+    bool isErased() const { return top_ != nullptr && !*top_; }
+
+    void findLeast() {
+      // Stands on the least key of all layers, in the topmost one that has it, even if that erases it.
+      valid_ = below_->valid();
+      top_ = nullptr;
+      if (valid_) key_ = viewOf(below_->key());
+      for (size_t i = above_.size(); i-- > 0;) {
+        auto& layer = above_[i];
+        if (layer.at == layer.end) continue;
+        if (valid_ && key_ < std::string_view(layer.at->first)) continue;
+        valid_ = true;
+        key_ = layer.at->first;
+        top_ = &layer.at->second;
       }
     }
 
-    void skip() {
+    void advance() {
       // Past key_, which may point into what is left here: so the comparisons come first.
       bool stepBelow = below_->valid() && viewOf(below_->key()) == key_;
       for (auto& layer : above_) {
         if (layer.at != layer.end && layer.at->first == key_) ++layer.at;
       }
       if (stepBelow) below_->next();
+      findLeast();
     }
 
     OverlayKv& kv_;

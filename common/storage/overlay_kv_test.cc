@@ -32,6 +32,7 @@ class ByHand final : public KvBacking {
     std::deque<kj::Own<kj::PromiseFulfiller<Errno>>> waiting;
     bool atOnce = false;
     int renewals = 0;
+    int steps = 0;  // of cursors
   };
   explicit ByHand(Disk& disk) : disk_(disk), snapshot_(disk.tables) {}
 
@@ -41,7 +42,7 @@ class ByHand final : public KvBacking {
     return KvModel::bytes(found->second);
   }
   kj::Own<KvCursor> from(uint8_t table, Bytes key) override {
-    return kj::heap<Cursor>(snapshot_[table], KvModel::text(key));
+    return kj::heap<Cursor>(snapshot_[table], KvModel::text(key), disk_.steps);
   }
   kj::Promise<Errno> commit(const KvDelta& delta) override {
     auto paf = kj::newPromiseAndFulfiller<Errno>();
@@ -72,16 +73,20 @@ class ByHand final : public KvBacking {
  private:
   class Cursor final : public KvCursor {
    public:
-    Cursor(std::map<std::string, std::string>& table, std::string key)
-        : table_(table), at_(table.lower_bound(key)) {}
+    Cursor(std::map<std::string, std::string>& table, std::string key, int& steps)
+        : table_(table), at_(table.lower_bound(key)), steps_(steps) {}
     bool valid() override { return at_ != table_.end(); }
     Bytes key() override { return KvModel::bytes(at_->first); }
     Bytes value() override { return KvModel::bytes(at_->second); }
-    void next() override { ++at_; }
+    void next() override {
+      ++at_;
+      ++steps_;
+    }
 
    private:
     std::map<std::string, std::string>& table_;
     std::map<std::string, std::string>::iterator at_;
+    int& steps_;
   };
 
   Disk& disk_;
@@ -171,6 +176,28 @@ TEST(OverlayKv, BytesAndCursorsOutliveCommitsThatResolveMeanwhile) {
   put(*kv, "d", "4");
   EXPECT_EQ(world.disk.renewals, 1);
   EXPECT_THROW(cursor->valid(), kj::Exception);
+}
+
+TEST(OverlayKv, AScanOfAPrefixPassesNoErasedKeyBeyondIt) {
+  KvWorld world;
+  world.disk.atOnce = true;
+  auto kv = world.byHand();
+  for (auto key : {"a1", "a2", "z"}) put(*kv, key, "v");
+  for (int i = 0; i < 1000; ++i) put(*kv, "c" + std::to_string(i), "v");
+  kv->commit().wait(world.io.waitScope);
+  kv->erase(KvTable(0), KvModel::bytes("a1"));
+  for (int i = 0; i < 1000; ++i) kv->erase(KvTable(0), KvModel::bytes("c" + std::to_string(i)));
+
+  const std::string a = "a", b = "b";
+  EXPECT_FALSE(kv->from(KvTable(0), KvModel::bytes(b))->hasPrefix(KvModel::bytes(b)));
+  auto cursor = kv->from(KvTable(0), KvModel::bytes(a));
+  ASSERT_TRUE(cursor->hasPrefix(KvModel::bytes(a)));
+  EXPECT_EQ(KvModel::text(cursor->key()), "a2");
+  cursor->next();
+  EXPECT_FALSE(cursor->hasPrefix(KvModel::bytes(a)));
+  EXPECT_EQ(world.disk.steps, 2);
+  EXPECT_EQ(KvModel::text(cursor->key()), "z");
+  EXPECT_EQ(world.disk.steps, 1002);
 }
 
 TEST(OverlayKv, AfterAFailedCommitNothingIsCommitted) {

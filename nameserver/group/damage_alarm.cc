@@ -23,8 +23,21 @@ class DamageAlarm::WatchedCursor final : public KvCursor {
   WatchedCursor(DamageAlarm& alarm, kj::Own<KvCursor> inner)
       : alarm_(alarm), inner_(kj::mv(inner)) {}
 
-  bool valid() override { return inner_->valid(); }
-  Bytes key() override { return inner_->key(); }
+  bool valid() override {
+    bool valid = false;
+    alarm_.run([&]() { valid = inner_->valid(); });
+    return valid;
+  }
+  bool hasPrefix(Bytes prefix) override {
+    bool has = false;
+    alarm_.run([&]() { has = inner_->hasPrefix(prefix); });
+    return has;
+  }
+  Bytes key() override {
+    Bytes key;
+    alarm_.run([&]() { key = inner_->key(); });
+    return key;
+  }
   Bytes value() override {
     Bytes value;
     alarm_.run([&]() { value = inner_->value(); });

@@ -131,8 +131,7 @@ template <typename... Numbers> Key<sizeof...(Numbers)> key(Numbers... numbers) {
 }
 
 inline bool hasPrefix(KvCursor& cursor, Bytes prefix) {
-  return cursor.valid() && cursor.key().size() >= prefix.size() &&
-         cursor.key().slice(0, prefix.size()) == prefix;
+  return cursor.hasPrefix(prefix);
 }
 
 inline uint64_t keyNumber(Bytes key, size_t i) {

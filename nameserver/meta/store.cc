@@ -155,8 +155,10 @@ kj::Maybe<TrimRecord> Store::trim(InodeId ino) {
 
 kj::Maybe<Store::Name> Store::findName(InodeId parent, Bytes name) {
   auto first = firstCookie(name);
-  auto cursor = from(Table::DIRENT, key(parent.value, first));
-  for (; hasPrefix(*cursor, key(parent.value)); cursor->next()) {
+  auto start = key(parent.value, first);
+  static_assert(256 % kTiebreaks == 0);  // so the cookies of one hash differ in the last byte only
+  Bytes prefix(start.bytes, sizeof start.bytes - 1);
+  for (auto cursor = from(Table::DIRENT, start); hasPrefix(*cursor, prefix); cursor->next()) {
     auto cookie = keyNumber(cursor->key(), 1);
     if (cookie >= first + kTiebreaks) break;
     auto entry = Dirent::decode(cursor->value());

@@ -75,11 +75,14 @@ inline void kvDoesAsAMap(kj::Function<kj::Own<Kv>()> open, kj::WaitScope& scope,
       auto at = model.lower_bound({t, key});
       auto c = kv->from(KvTable(t), KvModel::bytes(key));
       for (; at != model.end() && at->first.first == t; ++at, c->next()) {
+        auto prefix = (i % 2 == 0 ? key : at->first.second).substr(0, i % 5);
+        ASSERT_EQ(c->hasPrefix(KvModel::bytes(prefix)), at->first.second.starts_with(prefix));
         ASSERT_TRUE(c->valid());
         ASSERT_EQ(KvModel::text(c->key()), at->first.second);
         ASSERT_EQ(KvModel::text(c->value()), at->second);
         if (random() % 16 == 0) kj::evalLater([]() {}).wait(scope);  // a commit may resolve here
       }
+      ASSERT_FALSE(c->hasPrefix(KvModel::bytes(key.substr(0, i % 5))));
       ASSERT_FALSE(c->valid());
     } else if (what < 95) {
       commits.push_back(kv->commit().eagerlyEvaluate(nullptr));
