@@ -74,7 +74,7 @@ void Cursor::descendTo(Bytes key) {
     unsigned low = level.page.firstKey(), high = level.page.count();
     while (low < high) {
       auto middle = (low + high) / 2;
-      auto order = level.page.key(middle).compare(wanted);
+      auto order = compareKeys(level.page.key(middle), wanted);
       if (order < 0 || (order == 0 && !isLeaf)) {
         low = middle + 1;
       } else {

@@ -5,6 +5,7 @@
 // Thread: one at a time. Owner: the LMDB backing; the file outlives it, and it outlives its cursors. All functions throw as File's.
 // REQUIRES: at most one later transaction has begun, for the one after that reuses its pages.
 
+#include "common/storage/key_order.h"
 #include "common/storage/lmdb_file.h"
 
 #include <array>
@@ -56,7 +57,9 @@ class Cursor final : public KvCursor {
     unsigned at = 0;
     Snapshot::Copy copy = {};              // of a branch
     std::string_view low = {}, high = {};  // its keys are in [low, high); empty: no bound
-    bool covers(std::string_view key) const { return key >= low && (high.empty() || key < high); }
+    bool covers(std::string_view key) const {
+      return compareKeys(key, low) >= 0 && (high.empty() || compareKeys(key, high) < 0);
+    }
   };
 
   Node node() const { return path_.back().page.node(path_.back().at); }

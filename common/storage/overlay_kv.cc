@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "common/storage/damaged_file.h"
+#include "common/storage/key_order.h"
 
 #include <kj/debug.h>
 
@@ -204,7 +205,7 @@ class OverlayKv final : public Kv {
       for (size_t i = above_.size(); i-- > 0;) {
         auto& layer = above_[i];
         if (layer.at == layer.end) continue;
-        if (valid_ && key_ < std::string_view(layer.at->first)) continue;
+        if (valid_ && compareKeys(key_, layer.at->first) < 0) continue;
         valid_ = true;
         key_ = layer.at->first;
         top_ = &layer.at->second;

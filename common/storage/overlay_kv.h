@@ -22,9 +22,9 @@
 // Crash: README.md.
 
 #include "common/base/kv.h"
+#include "common/storage/key_order.h"
 
 #include <array>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -33,7 +33,7 @@ namespace dfs {
 
 struct KvDelta {
   // Changes to be committed together: sealed values, or null for what is erased.
-  using Table = std::map<std::string, std::optional<std::string>, std::less<>>;
+  using Table = std::map<std::string, std::optional<std::string>, KeyOrder>;
   std::array<Table, kKvTablesMax> tables;
   size_t bytes = 0;  // of keys and values
 
