@@ -15,6 +15,7 @@
 #include "nameserver/meta/preconditions.h"
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/quota.h"
+#include "nameserver/meta/record_cache.h"
 #include "nameserver/meta/state_machine.h"
 #include "nameserver/meta/stored_versions.h"
 #include "nameserver/meta/upgrade.h"
@@ -255,7 +256,8 @@ StateMachine::StateMachine(Kv& kv) : kv_(kv) {
 void StateMachine::apply(uint64_t index, uint64_t term, schema::Entry::Reader entry,
                          Answer answer) {
   if (index <= appliedIndex_) return;
-  meta::Store store(kv_);
+  meta::RecordCache cache(kv_);
+  meta::Store store(kv_, cache);
   uint32_t number = 0;
   Time last;
   for (auto command : entry.getCommands()) {

@@ -34,6 +34,7 @@ class StateMachine {
   void apply(uint64_t index, uint64_t term, schema::Entry::Reader entry, Answer answer);
   // Entries come in order of index; one at or below appliedIndex() is skipped without answers.
   // `answer` is called once for each command, in order; the outcome lives during the call only.
+  // It must not write to the Kv.
 
   void skip(uint64_t index, uint64_t term);
   // An entry of the log's own (a barrier, a configuration): only the applied index moves.

@@ -26,12 +26,13 @@ std::vector<std::pair<InodeId, uint64_t>> rowsNaming(Store& store, BlockId block
 void Store::put(Table table, Bytes key, const RecordBytes& value) {
   Bytes bytes(value.data(), value.size());
   preserve(*this, table, key, bytes);
+  if (cache_ != nullptr) return cache_->put(table, key, value);
   kv_.put(kvTable(table), key, bytes);
 }
 
 bool Store::erase(Table table, Bytes key) {
   preserve(*this, table, key, nullptr);
-  return kv_.erase(kvTable(table), key);
+  return cache_ != nullptr ? cache_->erase(table, key) : kv_.erase(kvTable(table), key);
 }
 
 void Store::eraseIfThere(Table table, Bytes key) {

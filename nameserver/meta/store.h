@@ -16,6 +16,7 @@
 #include "common/posix/acl.h"
 #include "common/posix/xattr.h"
 #include "nameserver/meta/keys.h"
+#include "nameserver/meta/record_cache.h"
 #include "nameserver/meta/records.h"
 
 #include <map>
@@ -35,9 +36,12 @@ inline std::string textOf(Bytes bytes) {
 class Store {
  public:
   explicit Store(Kv& kv) : kv_(kv) {}
+  Store(Kv& kv, RecordCache& cache) : kv_(kv), cache_(&cache) {}  // of that Kv; it outlives this
 
   // --- any table ---
-  kj::Maybe<Bytes> get(Table table, Bytes key) { return kv_.get(kvTable(table), key); }
+  kj::Maybe<Bytes> get(Table table, Bytes key) {
+    return cache_ != nullptr ? cache_->get(table, key) : kv_.get(kvTable(table), key);
+  }
   bool has(Table table, Bytes key) { return get(table, key) != nullptr; }
   kj::Own<KvCursor> from(Table table, Bytes key) { return kv_.from(kvTable(table), key); }
   bool hasAny(Table table, Bytes prefix) { return hasPrefix(*from(table, prefix), prefix); }
@@ -107,6 +111,9 @@ class Store {
   // Where a name that is not there would stand. NO_SPACE: 128 names with this hash are there.
   void putName(InodeId parent, uint64_t cookie, const Dirent& entry);
   void eraseName(InodeId parent, uint64_t cookie, InodeId ino);
+  InodeId firstParent(InodeId ino) {
+    return cache_ != nullptr ? cache_->firstParent(ino) : readFirstParent(kv_, ino);
+  }
   bool emptyDirectory(InodeId ino) { return !hasAny(Table::DIRENT, key(ino.value)); }
   bool within(InodeId directory, InodeId ancestor);
   // It is that one, or lies in its tree. REQUIRES: it has not been removed.
@@ -156,6 +163,7 @@ class Store {
   Acl acl(InodeId ino, std::string_view name);
 
   Kv& kv_;
+  RecordCache* cache_ = nullptr;
   SnapshotCache snapshotCache_;
 };
 

@@ -148,8 +148,7 @@ Totals shareOfName(Store& store, InodeId ino, InodeId parent, uint64_t cookie) {
 }
 
 InodeId countedIn(Store& store, InodeId ino) {
-  auto parents = parentsOf(store, ino, 1);
-  return parents.empty() ? InodeId() : parents[0];
+  return store.firstParent(ino);
 }
 
 void countName(Store& store, InodeId ino, InodeId parent, bool added) {

@@ -17,12 +17,14 @@ class TestKv final : public Kv {
   using Map = std::map<std::string, std::string>;
 
   kj::Maybe<Bytes> get(KvTable table, Bytes key) override {
+    gets += 1;
     auto& map = maps_[static_cast<uint8_t>(table)];
     auto found = map.find(text(key));
     if (found == map.end()) return nullptr;
     return bytes(found->second);
   }
   kj::Own<KvCursor> from(KvTable table, Bytes key) override {
+    cursors += 1;
     auto& map = maps_[static_cast<uint8_t>(table)];
     return kj::heap<Cursor>(*this, map, map.lower_bound(text(key)));
   }
@@ -62,7 +64,7 @@ class TestKv final : public Kv {
   }
   size_t size(meta::Table table) { return maps_[static_cast<uint8_t>(table)].size(); }
 
-  uint64_t writes = 0;
+  uint64_t writes = 0, gets = 0, cursors = 0;
 
  private:
   class Cursor final : public KvCursor {
