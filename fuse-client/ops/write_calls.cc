@@ -1,6 +1,7 @@
 #include "fuse-client/ops/write_calls.h"
 
 #include "common/async/detached.h"
+#include "common/posix/inode_rules.h"
 
 #include <fcntl.h>
 
@@ -53,7 +54,9 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
   if (auto err = writeRefusal(*open); err != Errno::OK && !how.fromWriteback) return Result(err);
   how.dataOnly = (how.dataOnly || !how.durable) && (open->flags & O_SYNC) != O_SYNC;
   how.durable = how.durable || isSynchronous(*open);
-  bool mayEarly = !how.durable && !how.fromWriteback && (open->flags & O_DIRECT) == 0;
+  // The kernel hears that set-id bits have gone only when no answered write is pending (V7).
+  bool wasSetId = (open->file.kernel().view().summary().mode & kSetIdBits) != 0;
+  bool mayEarly = !how.durable && !how.fromWriteback && (open->flags & O_DIRECT) == 0 && !wasSetId;
   Requester requester{kj::mv(unprivileged), open->lockEra};
   WriteRequest request{kj::addRef(open->file), offset,   kj::mv(data), how,
                        kj::mv(requester),      mayEarly, open->direct};
