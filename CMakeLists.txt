@@ -32,7 +32,7 @@ endif()
 option(DFS_WARNINGS_AS_ERRORS "For developers; not for what a user builds" OFF)
 option(DFS_TESTS "Build the tests" ON)
 option(DFS_CSI "Build dfs-csi, the driver for Kubernetes volumes, which needs gRPC" OFF)
-option(DFS_PREFER_STATIC "Link libraft and libarchive statically where the system has them in that form" ON)
+option(DFS_PREFER_STATIC "Link libraft, libarchive and Cap'n Proto statically where the system has them in that form" ON)
 set(DFS_VERSION "" CACHE STRING "What the programs call their version, if not what packaging/version.sh prints")
 set(DFS_SANITIZE "" CACHE STRING "e.g. address,undefined")
 

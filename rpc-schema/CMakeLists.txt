@@ -7,7 +7,7 @@ capnp_generate_cpp(generated_sources generated_headers ${schemas})
 add_library(dfs_schema STATIC ${generated_sources})
 target_include_directories(dfs_schema SYSTEM PUBLIC ${CAPNPC_OUTPUT_DIR} ${CAPNPC_OUTPUT_DIR}/rpc-schema)
 target_compile_options(dfs_schema PRIVATE -w)
-target_link_libraries(dfs_schema PUBLIC CapnProto::capnp-rpc CapnProto::capnp)
+target_link_libraries(dfs_schema PUBLIC PkgConfig::CAPNP_RPC)
 # All other targets reuse these. Only `dfs mirror` needs its stream, and only name servers their comparison.
 list(FILTER generated_headers EXCLUDE REGEX "(mirror|group_check).capnp.h$")
 target_precompile_headers(dfs_schema PRIVATE <algorithm> <cstring> <deque> <filesystem> <fstream> <functional> <map> <memory> <optional> <set>

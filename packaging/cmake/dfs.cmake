@@ -31,6 +31,9 @@ function(dfs_prefer_static prefix file)
 endfunction()
 # Statically, so that the programs run on a Debian 12 without backports. Its core, which is all that is used, needs no other library.
 dfs_prefer_static(RAFT libraft.a)
+# As shared libraries, Cap'n Proto and KJ call themselves and their thread-local state indirectly, which costs a tenth of each RPC.
+pkg_check_modules(CAPNP_RPC REQUIRED IMPORTED_TARGET capnp-rpc)
+dfs_prefer_static(CAPNP_RPC libcapnp-rpc.a ${CAPNP_RPC_LIBDIR}/libcapnp.a ${CAPNP_RPC_LIBDIR}/libkj-async.a ${CAPNP_RPC_LIBDIR}/libkj.a Threads::Threads)
 
 include(${CMAKE_CURRENT_LIST_DIR}/system_headers.cmake)
 find_program(DFS_CCACHE ccache)
