@@ -1,6 +1,6 @@
 // Listings, and what is fetched with them and ahead of them: it costs few RPCs, is never stale, and disturbs no other mount.
 
-#include "tests/sim/history.h"
+#include "tests/sim/cold_history.h"
 #include "tests/sim/restricted_history.h"
 #include "tests/sim/world/world.h"
 
@@ -19,19 +19,8 @@
 namespace dfs {
 namespace {
 
-struct TreeWalks : History {
-  // Client 0 builds trees in `home`.
-  explicit TreeWalks(uint32_t members = 1, uint64_t seed = 7, uint64_t memoryBytes = kMountMemory)
-      : History({.stores = 1,
-                 .clients = 2,
-                 .replicas = 1,
-                 .delaysNames = true,
-                 .nameservers = members,
-                 .mountMemoryBytes = memoryBytes},
-                true, seed) {
-    pass(2'000);
-    home = get(vfs(0).mkdir(kRootInode, "home", 0777, {}))->ino;
-  }
+struct TreeWalks : ColdHistory {
+  using ColdHistory::ColdHistory;
 
   Task<bool> fillTree(InodeId directory, uint32_t width, uint32_t depth, uint32_t files) {
     for (uint32_t n = 0; n < files; ++n) {
@@ -44,15 +33,6 @@ struct TreeWalks : History {
       co_await fillTree(made->ino, width, depth - 1, files);
     }
     co_return true;
-  }
-  void forgetEverything() {
-    // Afterwards no client caches or holds anything.
-    EXPECT_EQ(get(vfs(0).fsync(kRootInode, false)), Errno::OK);
-    pass(70'000);
-    killNames();
-    startNames();
-    EXPECT_TRUE(waitHealthy(60'000));
-    pass(5'000);
   }
   void makeTree(uint32_t width, uint32_t depth, uint32_t files) {
     get<bool>(fillTree(home, width, depth, files));
@@ -115,8 +95,6 @@ struct TreeWalks : History {
     work();
     return nameCalls(i) - before;
   }
-
-  InodeId home;
 };
 
 TEST(ListingHistories, D6ALeaseThatComesWithAListingAndForAWriteIsReturnedWithTheData) {

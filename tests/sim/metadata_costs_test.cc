@@ -1,21 +1,13 @@
 // Walks over many inodes, and stats beside a busy writer: they are cheap, and see every change.
 
 #include "common/posix/xattr.h"
-#include "tests/sim/history.h"
+#include "tests/sim/cold_history.h"
 
 namespace dfs {
 namespace {
 
-struct MetadataCosts : History {
-  explicit MetadataCosts(uint32_t members = 1)
-      : History({.stores = 1,
-                 .clients = 2,
-                 .replicas = 1,
-                 .delaysNames = true,
-                 .nameservers = members}) {
-    pass(2'000);
-    home = get(vfs(0).mkdir(kRootInode, "home", 0777, {}))->ino;
-  }
+struct MetadataCosts : ColdHistory {
+  using ColdHistory::ColdHistory;
 
   Task<bool> makeFiles(uint32_t count) {
     for (uint32_t i = 0; i < count; ++i) {
@@ -26,14 +18,8 @@ struct MetadataCosts : History {
     co_return true;
   }
   void fill(uint32_t count) {
-    // Afterwards no client caches or holds anything.
     get<bool>(makeFiles(count));
-    EXPECT_EQ(get(vfs(0).fsync(kRootInode, false)), Errno::OK);
-    pass(70'000);
-    killNames();
-    startNames();
-    EXPECT_TRUE(waitHealthy(60'000));
-    pass(5'000);
+    forgetEverything();
   }
   Errno setXattr(uint32_t i, const std::string& name, const std::string& value) {
     return get(vfs(i).setxattr(files[0], name, kj::heapArray<kj::byte>(asBytes(value)),
@@ -69,7 +55,6 @@ struct MetadataCosts : History {
     co_return nameCalls(i) - before;
   }
 
-  InodeId home;
   std::vector<InodeId> files;
 };
 

@@ -17,6 +17,7 @@
 #include "tests/sim/random_commands.h"
 #include "tests/sim/secure_history.h"
 #include "tests/sim/seeds.h"
+#include "tests/sim/squashed_run.h"
 #include "tests/sim/tree_listing.h"
 #include "tests/sim/workload.h"
 #include "tests/support/nameserver/test_kv.h"
@@ -102,23 +103,14 @@ class SquashModel {
 class SquashedMountRun {
  public:
   SquashedMountRun(uint64_t seed, uint32_t nameservers)
-      : c_({.stores = 1,
-            .replicas = 1,
-            .delaysNames = true,
-            .nameservers = nameservers,
-            .security = SecurityMode::CLOSED},
-           seed),
-        random_(seed) {}
+      : c_(squashedShape(nameservers), seed), random_(seed) {}
 
   RunResult run() {
-    auto failure = kj::runCatchingExceptions([this]() {
+    return runWithJournal(c_, journal_, [this]() {
       prepare();
       for (int i = 0; i < kRounds && !journal_.failed(); ++i) round("round" + std::to_string(i));
       if (!journal_.failed()) finalCheck();
     });
-    KJ_IF_MAYBE(e, failure) journal_.fail(e->getDescription().cStr());
-    return {journal_.failures(), journal_.lines(),
-            kj::str(c_.nameservers(), " name servers").cStr(), journal_.hash()};
   }
   uint64_t answeredWhileCutOff() const { return answeredWhileCutOff_; }
 
@@ -137,9 +129,7 @@ class SquashedMountRun {
   };
 
   void prepare() {
-    KJ_REQUIRE(
-        c_.get(c_.vfs(kFull).setattr(kRootInode, {.mode = true, .to = {.mode = 0777}}, nullptr, {}))
-            .ok());
+    openRootToAll(c_, kFull);
     if (random_.chance(40)) {  // never reached, but creates need credit
       auto set = c_.vfs(kFull).quotas().set(kRootInode, {1ULL << 36, 1U << 20}, {});
       KJ_REQUIRE(c_.get(kj::mv(set)) == Errno::OK);
@@ -436,14 +426,7 @@ class SquashedMountRun {
 };
 
 TEST(SquashedSeeds, A22AMountLosesNothingThatItHasAcknowledged) {
-  uint64_t answeredWhileCutOff = 0;
-  auto runOne = [&](uint64_t seed, uint32_t nameservers) {
-    SquashedMountRun run(seed, nameservers != 0 ? nameservers : seed % 2 == 0 ? 3 : 1);
-    auto result = run.run();
-    answeredWhileCutOff += run.answeredWhileCutOff();
-    return result;
-  };
-  runSeeds(runOne, 4);
+  auto answeredWhileCutOff = runSquashedSeeds(&SquashedMountRun::answeredWhileCutOff);
   RecordProperty("answeredWhileCutOff", static_cast<int>(answeredWhileCutOff));
   EXPECT_GT(answeredWhileCutOff, 0U) << "the test shows little";
 }

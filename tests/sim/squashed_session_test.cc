@@ -17,7 +17,7 @@
 #include "nameserver/meta/store.h"
 #include "tests/sim/random_commands.h"
 #include "tests/sim/restricted_history.h"
-#include "tests/sim/seeds.h"
+#include "tests/sim/squashed_run.h"
 #include "tests/sim/tree_listing.h"
 #include "tests/sim/workload.h"
 
@@ -155,16 +155,10 @@ class SquashOracle {
 class SquashedSessionRun {
  public:
   SquashedSessionRun(uint64_t seed, uint32_t nameservers)
-      : c_({.stores = 1,
-            .replicas = 1,
-            .delaysNames = true,
-            .nameservers = nameservers,
-            .security = SecurityMode::CLOSED},
-           seed),
-        random_(seed) {}
+      : c_(squashedShape(nameservers), seed), random_(seed) {}
 
   RunResult run() {
-    auto failure = kj::runCatchingExceptions([this]() {
+    return runWithJournal(c_, journal_, [this]() {
       prepare();
       for (int i = 0; i < kSteps && !journal_.failed(); ++i) step();
       createdWithOwnNumbers_ = oracle_->createdWithOwnNumbers();
@@ -172,9 +166,6 @@ class SquashedSessionRun {
       flood();
       for (auto& problem : c_.fsck()) journal_.fail("fsck: " + problem);
     });
-    KJ_IF_MAYBE(e, failure) journal_.fail(e->getDescription().cStr());
-    return {journal_.failures(), journal_.lines(),
-            kj::str(c_.nameservers(), " name servers").cStr(), journal_.hash()};
   }
   uint64_t createdWithOwnNumbers() const { return createdWithOwnNumbers_; }
 
@@ -205,8 +196,7 @@ class SquashedSessionRun {
 
   void makeTree() {
     auto& vfs = c_.vfs(0);
-    KJ_REQUIRE(
-        c_.get(vfs.setattr(kRootInode, {.mode = true, .to = {.mode = 0777}}, nullptr, {})).ok());
+    openRootToAll(c_, 0);
     auto hidden = make(kRootInode, ".dfs", Kind::DIRECTORY, 0777);
     make(hidden, "a", Kind::FILE, 0666, 1);
     make(hidden, "b", Kind::DIRECTORY, 0777, 1);
@@ -566,14 +556,7 @@ class SquashedSessionRun {
 };
 
 TEST(SquashedSeeds, A22AHostileSessionStaysWithinItsRestrictions) {
-  uint64_t created = 0;
-  auto runOne = [&](uint64_t seed, uint32_t nameservers) {
-    SquashedSessionRun run(seed, nameservers != 0 ? nameservers : seed % 2 == 0 ? 3 : 1);
-    auto result = run.run();
-    created += run.createdWithOwnNumbers();
-    return result;
-  };
-  runSeeds(runOne, 4);
+  auto created = runSquashedSeeds(&SquashedSessionRun::createdWithOwnNumbers);
   RecordProperty("createdWithOwnNumbers", static_cast<int>(created));
   EXPECT_GT(created, 10U) << "the test shows little";
 }
