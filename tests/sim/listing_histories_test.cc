@@ -265,6 +265,15 @@ std::map<InodeId, std::set<std::string>> rawListTrees(RawSession& s,
   return all;
 }
 
+TEST(ListingHistories, M13ADirectoryThatAnotherMountHoldsIsPassedOver) {
+  Restricted c;
+  auto held = c.mkdir(c.in, "held");
+  c.put(held, "file", "text");
+  EXPECT_TRUE(rawListTrees(*c.raw(1), {held}).empty());
+  c.pass(70'000);  // the leases go back
+  EXPECT_TRUE(rawListTrees(*c.raw(1), {held}).contains(held));
+}
+
 TEST(ListingHistories, M13ARestrictedMachineGetsOnlyWhatItMayList) {
   Restricted c;
   std::vector<InodeId> tops{c.in, c.out, kRootInode, c.secret};
