@@ -27,7 +27,8 @@ OpLog::OpLog(Session& session, MetadataCache& cache, kj::TaskSet& tasks)
 OpLog::~OpLog() noexcept(false) = default;
 
 bool OpLog::hasRoom() const {
-  return !replaying_ && inherited_.empty() && queue_.size() < kOrderedMax && session_.mayRequest();
+  return !replaying_ && !isClosed_ && inherited_.empty() && queue_.size() < kOrderedMax &&
+         session_.mayRequest();
 }
 
 void OpLog::append(LoggedCommand logged, schema::Session::ApplyResults::Reader predicted,
@@ -105,11 +106,16 @@ Task<void> OpLog::sendAll() {
 Task<void> OpLog::sendSome() {
   auto count = queue_.size();
   auto era = session_.era();
+  bool isRetry = false;
+  KJ_DEFER(isClosed_ = false);
   kj::Promise<capnp::Response<schema::Session::ApplyInOrderResults>> asked =
       session_.ask<schema::Session::ApplyInOrderResults>(
-          [this, count, era](schema::Session::Client& session) {
+          [this, &count, &isRetry, era](schema::Session::Client& session) {
             auto request = session.applyInOrderRequest();
             if (era != session_.era()) return request;  // with nothing: they are lost
+            isClosed_ = std::exchange(isRetry, true) && session_.restrictions().any();
+            if (isClosed_) count = queue_.size();
+            request.setKeepTimes(!isClosed_);
             auto list = request.initCommands(static_cast<uint32_t>(count));
             for (uint32_t i = 0; i < count; ++i) {
               queue_[i]->logged.root().setAckedUpTo(session_.answeredUpTo());

@@ -8,6 +8,8 @@
 //   2. A command waits at most kAheadMs before it is sent, if the name server answers.
 //   3. What a crashed process had queued goes first, in the name of its session (U8).
 //   4. What a session leaves unanswered is replayed by the next. If some of it conflicts, durable() reports that, once.
+//   5. The name server may change a command's time (A22) only in a batch that is the whole queue. A command that stayed behind would
+//      expect versions that never came about, and its replay would be dropped.
 
 #include "fuse-client/meta/logged_command.h"
 #include "fuse-client/meta/metadata_cache.h"
@@ -100,6 +102,7 @@ class OpLog {
   size_t bytes_ = 0;                  // of it
   bool sending_ = false;
   bool hurry_ = false;
+  bool isClosed_ = false;  // to new commands, until the batch in flight is answered
   Signal hurried_;
   Signal moved_;
   uint64_t added_ = 0, done_ = 0;     // commands so far

@@ -268,6 +268,7 @@ class RestrictedSession final : public schema::Session::Server {
     // OrderedCommands checks and rewrites each command, as it does for takeOver().
     auto request = inner_.applyInOrderRequest();
     request.setCommands(context.getParams().getCommands());
+    request.setKeepTimes(context.getParams().getKeepTimes());
     return change(context, kj::mv(request), needsWriteBehind);
   }
   kj::Promise<void> appliedRequests(AppliedRequestsContext context) override {

@@ -56,6 +56,7 @@ A15-blocks-outside-the-subtree	nameserver/meta/subtree.cc	if (isHeld || (locate(
 A22-batches-make-no-privileges	nameserver/session/commands/restricted_batch.cc	if (!restrictedMayQueue(what))	if (!BROKEN && !restrictedMayQueue(what))
 A22-batches-are-squashed	nameserver/session/commands/ordered_commands.cc	confinement.rewrite(stamped.getCredentials());	if (!BROKEN) confinement.rewrite(stamped.getCredentials());
 A22-offers-need-the-right	nameserver/session/calls/lease_grants.cc	if (confinement && !confinement->mayHold(	if (!BROKEN && confinement && !confinement->mayHold(
+A22-retries-bring-the-whole-queue	fuse-client/meta/op_log.cc	if (isClosed_) count =	if (!BROKEN && isClosed_) count =
 A22-replays-use-spare-numbers	nameserver/meta/create.cc	if (r.getReplayed() && !mayReplayInode(	if (!BROKEN && r.getReplayed() && !mayReplayInode(
 R
 }

@@ -120,6 +120,34 @@ TEST(RestrictedBatches, A22QueuedCommandsAreReplayedAfterAnEviction) {
   EXPECT_EQ(c.get(c.vfs(1).fsync(directory, false)), Errno::OK);
 }
 
+TEST(RestrictedBatches, A22AnEvictionRightAfterALongOutageDropsNoChange) {
+  for (bool isSquashed : {false, true}) {
+    SCOPED_TRACE(isSquashed);
+    Restricted c;
+    c.restartClientAs(1, Role::CLIENT, {.rootSquash = isSquashed});
+    auto directory = leasedDirectory(c, 1);
+    auto ino = createWhileCutOff(c, 1, directory);
+    c.pass(200);  // the create is sent, and the next two wait for its reply
+    ASSERT_TRUE(
+        c.get(c.vfs(1).setattr(ino, {.mode = true, .to = {.mode = 0755}}, nullptr, {}), 500).ok());
+    ASSERT_EQ(c.get(c.vfs(1).rename(directory, "queued", directory, "renamed", 0, {}), 500),
+              Errno::OK);
+    c.pass(70'000);  // longer than a command may be backdated
+
+    c.unisolate(c.clientName(1));
+    ASSERT_TRUE(c.passUntil([&]() { return c.member(0)->queries().getattr(ino).ok(); }, 30'000));
+    c.isolate(c.clientName(1));
+    ASSERT_TRUE(c.get(c.vfs(0).getattr(directory)).ok());
+    c.pass(15'000);
+    c.unisolate(c.clientName(1));
+    c.pass(20'000);
+
+    EXPECT_EQ(c.get(c.vfs(1).fsync(directory, false)), Errno::OK);
+    EXPECT_EQ(c.get(c.vfs(0).getattr(ino))->mode & 07777, 0755U);
+    EXPECT_EQ(c.get(c.vfs(0).lookup(directory, "renamed")).err(), Errno::OK);
+  }
+}
+
 TEST(RestrictedBatches, A22ASuccessorBringsTheQueuedCommands) {
   CrashRecords records;
   Restricted c;
@@ -253,6 +281,19 @@ TEST(RestrictedBatches, A22ABatchIsSquashedAndMakesNoPrivileges) {
   for (auto& one : forbidden) EXPECT_EQ(c.send({one}), BatchErrors{Errno::PERM});
   EXPECT_EQ(c.send({c.create(c.own, file + 2), c.chmod(file + 2, 04755), c.chmod(file, 0600)}),
             (BatchErrors{Errno::OK, Errno::PERM, Errno::STALE}));
+}
+
+TEST(RestrictedBatches, A22ABatchThatMustKeepItsTimesIsNotAppliedLate) {
+  HostileBatches c;
+  c.begin();
+  auto request = c.s->server.applyInOrderRequest();
+  request.setKeepTimes(true);
+  c.fillBatch(request, {c.create(c.own, c.first)});
+  EXPECT_EQ(c.s->ask(request).getErr(), Errno::AGAIN);
+  EXPECT_FALSE(c.member(0)->queries().getattr(InodeId(c.first)).ok());
+  --c.s->lastSequence;
+  EXPECT_EQ(c.send({c.create(c.own, c.first)}), BatchErrors());
+  EXPECT_TRUE(c.member(0)->queries().getattr(InodeId(c.first)).ok());
 }
 
 TEST(RestrictedBatches, A22ATakeoverIsCheckedLikeABatch) {

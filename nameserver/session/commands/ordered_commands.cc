@@ -35,6 +35,16 @@ struct OrderedCommands::Batch {
   bool mayBeCached = true;
   kj::Own<RestrictedBatch> restricted;  // null: the session is not
   kj::Own<void> turn;                   // of a restricted session
+  Time earliest;                        // that such a session's commands may have
+  bool keepsTimes = false;              // rather than move one up to that, it applies nothing
+  bool isTooOld = false;                // and so has no commands
+
+  void limitBackdating(schema::Command::Builder command) {
+    // What it removes would leave the trash early.
+    if (fromWire(command.asReader().getTime()) >= earliest) return;
+    toWire(earliest, command.getTime());
+    mayBeCached = false;
+  }
 
   template <typename Results> void tellRefusals(Results results) const {
     if (std::ranges::all_of(outcomes, [](Errno err) { return err == Errno::OK; })) return;
@@ -48,7 +58,8 @@ Task<Errno> OrderedCommands::applyInOrder(CallOrigin caller, Rpc::ApplyInOrderPa
   auto commands = params.getCommands();
   if (auto refusal = checkOrdered(commands, id); refusal != Errno::OK) co_return refusal;
   co_await grace_.admit(caller);
-  auto done = co_await apply(caller, commands);
+  auto done = co_await apply(caller, commands, params.getKeepTimes());
+  if (done->isTooOld) co_return Errno::AGAIN;
   done->tellRefusals(results);
   results.setCount(caches_.watches().count(id));
   results.setIndex(queries_.moment().index);
@@ -80,7 +91,7 @@ Task<Errno> OrderedCommands::takeOver(CallOrigin caller, Rpc::TakeOverParams::Re
   successor.predecessors.assign(predecessors.begin(), predecessors.end());
   if (successor.reclaimed->isOpen()) successor.reclaimed = kj::heap<Gate>();
   if (!sender) co_return Errno::OK;
-  auto done = co_await apply(origin, commands);
+  auto done = co_await apply(origin, commands, false);
   // The state machine refuses the commands of a session that has ended meanwhile.
   if (!maySucceed(sessions_.current(caller), sessions_.find(sender))) co_return Errno::STALE;
   done->tellRefusals(results);
@@ -95,10 +106,12 @@ bool OrderedCommands::acceptsInherited(SessionId sender) {
          (confinement->mayWriteBehind() && grace_.isOver() && !grace_.awaits(sender));
 }
 
-Task<kj::Own<OrderedCommands::Batch>> OrderedCommands::apply(CallOrigin sender, Commands commands) {
+Task<kj::Own<OrderedCommands::Batch>> OrderedCommands::apply(CallOrigin sender, Commands commands,
+                                                             bool keepsTimes) {
   bool isRestricted = sessions_.current(sender).restrictions.has_value();
   auto batch = kj::heap<Batch>();
   batch->outcomes.resize(commands.size(), Errno::STALE);
+  batch->keepsTimes = keepsTimes;
   if (isRestricted) {
     co_await addRestricted(sender, commands, *batch);
   } else {
@@ -133,6 +146,10 @@ Task<void> OrderedCommands::addRestricted(CallOrigin sender, Commands commands, 
   }));
   batch.restricted = kj::heap<RestrictedBatch>(queries_, leases_.table(), quotas_, session,
                                                sessions_.countOf(session.machine));
+  batch.earliest = {stamper_.now().sec - kBackdatingSecMax, 0};
+  for (auto one : commands)
+    batch.isTooOld |= batch.keepsTimes && fromWire(one.getCommand().getTime()) < batch.earliest;
+  if (batch.isTooOld) co_return;
   addAdmitted(id, commands, batch);
   // The next leader will not take this session's word that an existing inode is new.
   if (holders_.pending(id)) co_await holders_.committed(id);
@@ -155,16 +172,8 @@ void OrderedCommands::addAdmitted(SessionId id, Commands commands, Batch& batch)
     }
     auto stamped = batch.commands.back()->getRoot<schema::Command>();
     confinement.rewrite(stamped.getCredentials());
-    limitBackdating(stamped, batch);
+    batch.limitBackdating(stamped);
   }
-}
-
-void OrderedCommands::limitBackdating(schema::Command::Builder command, Batch& batch) {
-  // What it removes would leave the trash early.
-  Time earliest{stamper_.now().sec - kBackdatingSecMax, 0};
-  if (fromWire(command.asReader().getTime()) >= earliest) return;
-  toWire(earliest, command.getTime());
-  batch.mayBeCached = false;
 }
 
 bool OrderedCommands::holdsLeases(SessionId id, Rpc::Ordered::Reader one) {

@@ -50,11 +50,10 @@ class OrderedCommands {
 
   using Commands = capnp::List<Rpc::Ordered>::Reader;
 
-  Task<kj::Own<Batch>> apply(CallOrigin sender, Commands commands);
+  Task<kj::Own<Batch>> apply(CallOrigin sender, Commands commands, bool keepsTimes);
   bool acceptsInherited(SessionId sender);
   Task<void> addRestricted(CallOrigin sender, Commands commands, Batch& batch);
   void addAdmitted(SessionId id, Commands commands, Batch& batch);
-  void limitBackdating(schema::Command::Builder command, Batch& batch);
   bool add(SessionId id, Rpc::Ordered::Reader one, Batch& batch);  // false: a lease is missing
   bool holdsLeases(SessionId id, Rpc::Ordered::Reader one);        // takes that of a new inode
   kj::Promise<void> propose(SessionId id, Commands commands, Batch& batch);
