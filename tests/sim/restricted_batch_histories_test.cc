@@ -3,6 +3,7 @@
 
 #include "common/base/limits.h"
 #include "common/posix/xattr.h"
+#include "fuse-client/vfs/quotas.h"
 #include "nameserver/meta/store.h"
 #include "tests/sim/crash_records.h"
 #include "tests/sim/restricted_history.h"
