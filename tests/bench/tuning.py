@@ -209,7 +209,7 @@ ROWS = [
     (Setting('1 replica', shape=(3, 1)), [WRITE]),
     (Setting('3 replicas', shape=(3, 3)), [WRITE]),
     (Setting('1 name server', shape=(1, 2)), [APPEND]),
-    (Setting('no local store', environment={'DFS_NO_LOCAL_SOCKET': 'true'}), [READ, Workload('random reads', random_read, large_file)]),
+    (Setting('--no-local-socket', environment={'DFS_NO_LOCAL_SOCKET': 'true'}), [READ, Workload('random reads', random_read, large_file)]),
     (Setting('`--repair-share 100`', environment={'DFS_REPAIR_SHARE': '100'}),
      [Workload('random reads during a scrub', read_beside_scrub, large_file, shares=4)]),
 ]
