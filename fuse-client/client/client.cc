@@ -87,7 +87,7 @@ Client::Client(Env& env, VfsOptions options)
                  options_),
       reads_(session_, files_, reader_, seeker_, attributes_, openFiles_),
       writes_(files_, flusher_, syncer_, writer_, allocator_, copier_, refs_, openFiles_, tasks_),
-      lockCalls_(session_.clock(), files_, locks_, openFiles_),
+      lockCalls_(session_.clock(), cache_, metadata_, files_, locks_, openFiles_),
       lookups_(kernel_, cache_, directoryLeases_, listAhead_, metadata_, accesses_, files_,
                attributes_, refs_, tasks_),
       creator_(kernel_, mutations_, metadata_, files_, sqlite_, leases_, setter_, xattrs_, refs_,

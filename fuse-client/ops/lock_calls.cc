@@ -2,8 +2,14 @@
 
 namespace dfs {
 
-LockCalls::LockCalls(Clock& clock, FileTable& files, Locks& locks, OpenFiles& openFiles)
-    : clock_(clock), files_(files), locks_(locks), openFiles_(openFiles) {}
+LockCalls::LockCalls(Clock& clock, MetadataCache& cache, MetadataClient& metadata, FileTable& files,
+                     Locks& locks, OpenFiles& openFiles)
+    : clock_(clock),
+      cache_(cache),
+      metadata_(metadata),
+      files_(files),
+      locks_(locks),
+      openFiles_(openFiles) {}
 
 kj::Promise<Errno> LockCalls::lock(FileHandle handle, FileLock lock, bool wait,
                                    kj::Promise<void> interrupted) {
@@ -32,12 +38,32 @@ Task<Errno> LockCalls::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked
   auto err = co_await kj::mv(locked);
   bool mayBeStale = !file->held() && !(wasUndisturbed && locks_.isUndisturbed(file->ino()));
   if (err != Errno::OK) co_return err;
-  if (file->kernel().cache().stale || (mayBeStale && file->mayBeMapped()))
-    (void)file->kernel().invalidatePages();
+  auto& pages = file->kernel().cache();
+  bool isStale = pages.stale || (mayBeStale && file->mayBeMapped());
+  if (!isStale && mayBeStale && pages.present && file->kernel().isOpenForRead()) {
+    // A read-only mapping has no lease to recall. Readers of an unchanged file keep their pages.
+    kj::Promise<bool> checked = hasOldPages(kj::addRef(*file));
+    auto unanswered = clock_.timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
+    isStale = co_await checked.exclusiveJoin(unanswered.then([]() { return true; }));
+  }
+  if (isStale) (void)file->kernel().invalidatePages();
   // The kernel cannot forget a dirty page that has nowhere to go.
   auto late = clock_.timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
   co_await file->kernel().pagesInvalidated().exclusiveJoin(kj::mv(late));
   co_return err;
+}
+
+Task<bool> LockCalls::hasOldPages(kj::Own<File> file) {
+  auto& pages = file->kernel().cache();
+  KJ_IF_MAYBE(known, cache_.attributes(file->ino())) {
+    co_return pages.version != fromWire(known->getDataVersion());
+  }
+  kj::Promise<Outcome<std::pair<Attr, DataVersion>>> asked = metadata_.getattr(file->ino());
+  auto tried = co_await attempt(kj::mv(asked));
+  KJ_IF_MAYBE(answer, tried.value) {
+    if (answer->ok()) co_return pages.stale || pages.version != (*answer)->second;
+  }
+  co_return true;
 }
 
 }  // namespace dfs

@@ -6,13 +6,16 @@
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/locks.h"
+#include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/ops/open_files.h"
 
 namespace dfs {
 
 class LockCalls {
  public:
-  LockCalls(Clock& clock, FileTable& files, Locks& locks, OpenFiles& openFiles);
+  LockCalls(Clock& clock, MetadataCache& cache, MetadataClient& metadata, FileTable& files,
+            Locks& locks, OpenFiles& openFiles);
   KJ_DISALLOW_COPY(LockCalls);
 
   kj::Promise<Errno> lock(FileHandle handle, FileLock lock, bool wait,
@@ -21,8 +24,11 @@ class LockCalls {
 
  private:
   Task<Errno> lockedPages(kj::Own<File> file, kj::Promise<Errno> locked, bool wasUndisturbed);
+  Task<bool> hasOldPages(kj::Own<File> file);  // true also if that cannot be found out
 
   Clock& clock_;
+  MetadataCache& cache_;
+  MetadataClient& metadata_;
   FileTable& files_;
   Locks& locks_;
   OpenFiles& openFiles_;

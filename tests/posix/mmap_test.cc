@@ -6,6 +6,7 @@
 #include <linux/falloc.h>
 #include <setjmp.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 
 #include <cstring>
@@ -199,6 +200,29 @@ TEST(Mmap, TruncationByAnotherMountIsSeenAfterTheNextCall) {
   ASSERT_OK(truncate(p.there("f").c_str(), static_cast<off_t>(pageBytes())));
   EXPECT_EQ(statOf(fd).st_size, static_cast<off_t>(pageBytes()));
   EXPECT_TRUE(touchDies([&] { (void)*static_cast<volatile char*>(&map[3 * pageBytes()]); }));
+}
+
+TEST(Mmap, ALockShowsAReadOnlyMappingWhatWasWrittenUnderTheLockBefore) {
+  Place p;
+  makeFile(p.there("f"), "0");
+  Fd reader(open(p.here("f").c_str(), O_RDONLY));
+  Map map(reader, 1, PROT_READ);
+  ASSERT_EQ(map[0], '0');
+  for (char next : {'1', '2', '3', '4'}) {
+    auto lock = [next](int fd, bool writes) {
+      struct flock whole = {.l_type = static_cast<short>(writes ? F_WRLCK : F_RDLCK)};
+      return next < '3' ? flock(fd, writes ? LOCK_EX : LOCK_SH) : fcntl(fd, F_OFD_SETLKW, &whole);
+    };
+    Fd writer(open(p.there("f").c_str(), O_WRONLY));
+    ASSERT_OK(lock(writer, true));
+    ASSERT_EQ(pwrite(writer, &next, 1, 0), 1);
+    struct flock none = {.l_type = F_UNLCK};
+    auto unlock = [&none](int fd) { return flock(fd, LOCK_UN) | fcntl(fd, F_OFD_SETLK, &none); };
+    ASSERT_OK(unlock(writer));
+    ASSERT_OK(lock(reader, false));
+    EXPECT_EQ(map[0], next);
+    ASSERT_OK(unlock(reader));
+  }
 }
 
 TEST(Mmap, AHolePunchedUnderAMappingReadsAsZeros) {

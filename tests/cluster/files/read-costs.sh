@@ -5,7 +5,7 @@
 up --stores 1 --mounts 2 --replicas 1
 
 python3 - "$DFS" "$M1" "$M2" <<'P' || fail "reads cost too much, or are wrong"
-import json, mmap, os, pathlib, subprocess, sys
+import fcntl, json, mmap, os, pathlib, subprocess, sys
 dfs, writer, reader = sys.argv[1], pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
 MIB = 1 << 20
 
@@ -28,6 +28,8 @@ data = os.urandom(16 * MIB)
 with open(reader / 'big', 'rb', buffering=0) as big:
     with mmap.mmap(big.fileno(), 0, prot=mmap.PROT_READ) as mapped:
         at_most(3 * MIB, 'stores', 'bytesRead', lambda: all(mapped[i * MIB] == data[i * MIB] for i in (9, 3, 13)))
+        fcntl.flock(big, fcntl.LOCK_SH)  # keeps the pages of an unchanged file (V6)
+        at_most(0, 'stores', 'bytesRead', lambda: mapped[9 * MIB] == data[9 * MIB])
     os.posix_fadvise(big.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
     os.posix_fadvise(big.fileno(), 0, 0, os.POSIX_FADV_RANDOM)  # one READ for each call
     at_most(50, 'stores', 'calls', lambda: b''.join(big.read(MIB // 8) for _ in range(96)) == data[:12 * MIB])
