@@ -55,7 +55,7 @@ RecordCache::Slot& RecordCache::slotOf(const Id& id) {
   return slots_[hash * kMultiplier >> (64 - kSlotBits)];
 }
 
-void RecordCache::keep(const Id& id, kj::Maybe<Bytes> value) {
+void RecordCache::keep(const Id& id, const kj::Maybe<Bytes>& value) {
   if (id.numbers == 0) return;
   auto& slot = slotOf(id);
   auto bytes = value.orDefault(Bytes());

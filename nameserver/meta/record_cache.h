@@ -55,7 +55,7 @@ class RecordCache {
   static Id idOf(Table table, Bytes key);
   Slot& slotOf(const Id& id);
   Parent& parentSlotOf(InodeId ino) { return parents_[ino.value % parents_.size()]; }
-  void keep(const Id& id, kj::Maybe<Bytes> value);
+  void keep(const Id& id, const kj::Maybe<Bytes>& value);
   Id beginWrite(Table table, Bytes key);
 
   Kv& kv_;
