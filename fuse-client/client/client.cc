@@ -87,7 +87,7 @@ Client::Client(Env& env, VfsOptions options)
                  options_),
       reads_(session_, files_, reader_, seeker_, attributes_, openFiles_),
       writes_(files_, flusher_, syncer_, writer_, allocator_, copier_, refs_, openFiles_, tasks_),
-      lockCalls_(session_.clock(), cache_, metadata_, files_, locks_, openFiles_),
+      lockCalls_(session_.clock(), soft_, cache_, metadata_, files_, locks_, openFiles_),
       lookups_(kernel_, cache_, directoryLeases_, listAhead_, metadata_, accesses_, files_,
                attributes_, refs_, tasks_),
       creator_(kernel_, mutations_, metadata_, files_, sqlite_, leases_, setter_, xattrs_, refs_,
@@ -478,9 +478,7 @@ bool Client::leaveCopyToKernel(FileHandle from, uint64_t bytes) {
 kj::Promise<Errno> Client::lock(FileHandle handle, FileLock lock, bool wait,
                                 kj::Promise<void> interrupted) {
   if (isPast(handle)) return Errno::OK;
-  auto set = lockCalls_.lock(handle, lock, wait, kj::mv(interrupted));
-  // A wait for others is no failure of the servers.
-  return wait ? session_.lockout().guard(kj::mv(set)) : soft_(kj::mv(set));
+  return session_.lockout().guard(lockCalls_.lock(handle, lock, wait, kj::mv(interrupted)));
 }
 
 kj::Promise<Outcome<FileLock>> Client::testLock(FileHandle handle, FileLock lock) {

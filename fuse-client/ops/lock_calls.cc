@@ -2,9 +2,10 @@
 
 namespace dfs {
 
-LockCalls::LockCalls(Clock& clock, MetadataCache& cache, MetadataClient& metadata, FileTable& files,
-                     Locks& locks, OpenFiles& openFiles)
+LockCalls::LockCalls(Clock& clock, SoftTimeout soft, MetadataCache& cache, MetadataClient& metadata,
+                     FileTable& files, Locks& locks, OpenFiles& openFiles)
     : clock_(clock),
+      soft_(soft),
       cache_(cache),
       metadata_(metadata),
       files_(files),
@@ -19,7 +20,9 @@ kj::Promise<Errno> LockCalls::lock(FileHandle handle, FileLock lock, bool wait,
   if (files_.hasFailed(handle) && lock.kind != LockKind::NONE) return Errno::IO;
   lock.ino = open->file->ino();
   bool isUndisturbed = lock.space == LockSpace::POSIX && locks_.isUndisturbed(lock.ino);
-  auto set = locks_.set(handle, lock, wait, kj::mv(interrupted));
+  kj::Promise<Errno> set = locks_.set(handle, lock, wait, kj::mv(interrupted));
+  // A wait for others is no failure of the servers. Nor may a lock fail once it is granted.
+  if (!wait) set = soft_(kj::mv(set));
   if (lock.kind == LockKind::NONE) return set;
   return lockedPages(kj::addRef(*open->file), kj::mv(set), isUndisturbed);
 }
@@ -40,8 +43,10 @@ Task<Errno> LockCalls::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked
   if (err != Errno::OK) co_return err;
   auto& pages = file->kernel().cache();
   bool isStale = pages.stale || (mayBeStale && file->mayBeMapped());
-  if (!isStale && mayBeStale && pages.present && file->kernel().isOpenForRead()) {
+  bool isReadOnly = pages.present && file->kernel().isOpenForRead() && !file->mayBeMapped();
+  if (!isStale && isReadOnly && !file->held()) {
     // A read-only mapping has no lease to recall. Readers of an unchanged file keep their pages.
+    // Even an undisturbed lock checks: the one before it may still be waiting for the answer.
     kj::Promise<bool> checked = hasOldPages(kj::addRef(*file));
     auto unanswered = clock_.timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
     isStale = co_await checked.exclusiveJoin(unanswered.then([]() { return true; }));

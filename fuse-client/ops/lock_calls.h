@@ -9,13 +9,14 @@
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/ops/open_files.h"
+#include "fuse-client/vfs/soft_timeout.h"
 
 namespace dfs {
 
 class LockCalls {
  public:
-  LockCalls(Clock& clock, MetadataCache& cache, MetadataClient& metadata, FileTable& files,
-            Locks& locks, OpenFiles& openFiles);
+  LockCalls(Clock& clock, SoftTimeout soft, MetadataCache& cache, MetadataClient& metadata,
+            FileTable& files, Locks& locks, OpenFiles& openFiles);
   KJ_DISALLOW_COPY(LockCalls);
 
   kj::Promise<Errno> lock(FileHandle handle, FileLock lock, bool wait,
@@ -27,6 +28,7 @@ class LockCalls {
   Task<bool> hasOldPages(kj::Own<File> file);  // true also if that cannot be found out
 
   Clock& clock_;
+  const SoftTimeout soft_;
   MetadataCache& cache_;
   MetadataClient& metadata_;
   FileTable& files_;

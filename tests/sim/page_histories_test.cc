@@ -15,7 +15,8 @@ struct KeptPages : History {
   // Client 0 has "f" in its kernel's cache, and keeps it open. Client 1 has written it, and holds no lease.
   static constexpr uint32_t kBytes = 3 * 4096;
 
-  explicit KeptPages(uint32_t members, uint32_t stores = 2, bool finalized = true)
+  explicit KeptPages(uint32_t members, uint32_t stores = 2, bool finalized = true,
+                     uint64_t softTimeoutMs = 0)
       : History({.stores = stores,
                  .clients = 3,
                  .replicas = static_cast<uint8_t>(stores),
@@ -24,6 +25,9 @@ struct KeptPages : History {
                 false) {
     configureName = [finalized](uint32_t, NameServerOptions& options) {
       options.newestFormat = finalized;
+    };
+    configureClient = [softTimeoutMs](uint32_t, VfsOptions& options) {
+      options.softTimeoutMs = softTimeoutMs;
     };
     create();
     pass(1000);  // until the log has the holders
@@ -47,6 +51,18 @@ struct KeptPages : History {
   std::string readCached() {
     auto text = get<Outcome<std::string>>(cached().read({vfs(0), reader}, 0, kBytes));
     return text.ok() ? *text : nameOf(text.err()).cStr();
+  }
+  std::string readMapped() {
+    auto text = get<Outcome<std::string>>(cached().splice({vfs(0), reader}, 0, kBytes));
+    return text.ok() ? *text : nameOf(text.err()).cStr();
+  }
+  kj::Promise<Errno> lock(uint64_t owner, LockKind kind) {
+    FileLock lock{ino, owner, LockSpace::POSIX, kind, {0, 9}, static_cast<uint32_t>(owner)};
+    return vfs(0).lock(reader, lock, false, kj::NEVER_DONE).eagerlyEvaluate(nullptr);
+  }
+  void lockAndUnlock() {
+    EXPECT_EQ(get(lock(1, LockKind::READ)), Errno::OK);
+    EXPECT_EQ(get(lock(1, LockKind::NONE)), Errno::OK);
   }
   void outlastRecords() { pass(7000); }  // of holders (S9)
   void overwrite(char byte) { KJ_REQUIRE(write(1, writer, all(byte)) == Errno::OK); }
@@ -79,6 +95,36 @@ struct KeptPages : History {
   InodeId ino;
   FileHandle writer = 0, reader = 0;
 };
+
+TEST(PageHistories, V6AReadersLockDropsOnlyOldPages) {
+  KeptPages c(3);
+  auto before = c.fetched();
+  c.lockAndUnlock();
+  c.changeLeader();
+  c.lockAndUnlock();
+  EXPECT_EQ(c.readMapped(), c.all('a'));
+  EXPECT_EQ(c.fetched(), before);
+  c.overwrite('b');
+  c.lockAndUnlock();
+  EXPECT_EQ(c.readMapped(), c.all('b'));
+}
+
+TEST(PageHistories, V6ASecondLockDoesNotOvertakeTheCheckOfTheFirst) {
+  KeptPages c(3);
+  for (int i = 0; i < 10; ++i) c.lockAndUnlock();  // earns the delegation (G13)
+  c.overwriteAndCrash('b');
+  auto first = c.lock(1, LockKind::READ);
+  c.pass(100);
+  EXPECT_EQ(c.get(c.lock(2, LockKind::READ)), Errno::OK);
+  EXPECT_EQ(c.readMapped(), c.all('b'));
+  EXPECT_EQ(c.get(kj::mv(first)), Errno::OK);
+}
+
+TEST(PageHistories, V6AGrantedLockDoesNotTimeOutOnASoftMount) {
+  KeptPages c(3, 2, true, 800);
+  c.overwriteAndCrash('b');
+  EXPECT_EQ(c.get(c.lock(1, LockKind::READ)), Errno::OK);
+}
 
 TEST(PageHistories, V7AnEvictedHolderHasWrittenWithoutACommit) {
   for (uint32_t members : {1, 3}) {
