@@ -72,12 +72,28 @@ struct KeptPages : History {
     pass(500);  // the stores have it, and the commit is not due
     killClient(1);
   }
+  void overwriteKeepingMtime(char byte) {
+    SetAttr set;
+    set.mtime = true;
+    set.to.mtime = get(vfs(1).getattr(ino))->mtime;
+    overwrite(byte);
+    KJ_REQUIRE(get(vfs(1).setattr(ino, set, nullptr, {})).ok());
+  }
   void expectStored(char byte) { EXPECT_EQ(read(2, open(2, "f")), std::string(100, byte)); }
   uint64_t fetched() { return statistics(0)["stores"]["bytesRead"]; }
   bool isKept(char byte) {
     auto before = fetched();
     EXPECT_EQ(readCached(), all(byte));
     return fetched() == before;
+  }
+  void overwriteAndCache(char byte) {
+    // A new mtime would make the kernel drop pages by itself, whatever their version.
+    overwriteKeepingMtime(byte);
+    commit();
+    expectStored(byte);
+    outlastRecords();
+    EXPECT_FALSE(isKept(byte));
+    EXPECT_TRUE(isKept(byte));
   }
 
   enum class Stop { PLANNED, KILL, POWER_CUT };
@@ -166,11 +182,7 @@ TEST(PageHistories, V13WhatIsReadRightAfterTheWritersUnmountStays) {
 
 TEST(PageHistories, V13AnOverwriteIsSeenAlthoughTheMtimeWasSetBack) {
   KeptPages c(3);
-  SetAttr set;
-  set.mtime = true;
-  set.to.mtime = c.get(c.vfs(1).getattr(c.ino))->mtime;
-  c.overwrite('b');
-  ASSERT_TRUE(c.get(c.vfs(1).setattr(c.ino, set, nullptr, {})).ok());
+  c.overwriteKeepingMtime('b');
   c.expectStored('b');
   c.outlastRecords();
   c.changeLeader();
@@ -222,6 +234,15 @@ TEST(PageHistories, V13EachTermHasItsOwnCounts) {
   }
 }
 
+TEST(PageHistories, V13TwoLeadersStoreDifferentCountsForTheSameCalls) {
+  // Each leader starts without a holder, so only its term tells its version from the last one's.
+  KeptPages c(3);
+  for (char byte : {'b', 'c', 'd'}) {
+    c.changeLeader();
+    c.overwriteAndCache(byte);
+  }
+}
+
 TEST(PageHistories, V13ASingleNameServerProvesNothing) {
   KeptPages c(1);
   c.overwriteAndCrash('b');
@@ -264,9 +285,7 @@ TEST(PageHistories, V13ANewerDiskIsGivenUp) {
   auto copy = disk.copy();
   c.startStore(0);
   ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
-  c.overwrite('b');
-  c.commit();
-  EXPECT_EQ(c.readCached(), c.all('b'));
+  c.overwriteAndCache('b');
   c.powerCutStore(0);
   disk.putBack(copy);
   c.startStore(0);

@@ -142,6 +142,22 @@ TEST(SnapshotHistories, F6AFixedUserCannotSkipTheCheckOfTheSuccessor) {
   EXPECT_EQ(after->read(block, 3, after->id), kNoBlockText);
 }
 
+TEST(SnapshotHistories, F6APrivateSuccessorProtectsTheExtendedAttributes) {
+  Restricted c;
+  auto file = c.put(c.in, "f", "old");
+  auto value = kj::heapArray<kj::byte>(asBytes("value"));
+  ASSERT_EQ(c.get(c.vfs(0).setxattr(file, "user.a", kj::mv(value), Vfs::Replace::CREATE, {})),
+            Errno::OK);
+  ASSERT_TRUE(c.get(c.vfs(0).snapshots().create(kRootInode, "s", {})).ok());
+  c.remove(c.in, "f");
+  c.restrict({.path = "/in", .fixedUser = true, .uid = 5, .gid = 5});
+  auto directory = c.get(c.vfs(1).past().directoryAt(c.in, "s"))->ino;
+  auto old = c.get(c.vfs(1).lookup(directory, "f"))->ino;
+  EXPECT_EQ(asString(*c.get(c.vfs(1).getxattr(old, "user.a"))), "value");
+  c.put(c.in, "f", "new", 0600);
+  EXPECT_EQ(c.get(c.vfs(1).getxattr(old, "user.a")).err(), Errno::NO_DATA);
+}
+
 TEST(SnapshotHistories, AScheduleGoesOnAtTheLimitOfItsDirectory) {
   History c;
   auto& snapshots = c.vfs(0).snapshots();
