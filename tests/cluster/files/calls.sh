@@ -47,7 +47,8 @@ costs "$M1" <<'C'
 0 1 dd if=/dev/zero of=$M/d/w$i bs=3000 count=10 status=none
 12 30 mkdir $M/e$i; for j in {1..60}; do echo $j > $M/e$i/$j; done
 0 0 mv $M/d/t$i $M/d/u$i
-0 0 mv $M/d/u$i $M/d/sub/; mv $M/d/sub/u$i $M/d/
+0 0 mv $M/d/u$i $M/d/sub/
+0 0 mv $M/d/sub/u$i $M/d/
 0 1 echo text > $M/shared/f$i; chmod 640 $M/shared/f$i
 0 0 rmdir $M/d/d$i
 0 0 rm $M/d/u$i
