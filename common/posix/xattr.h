@@ -12,6 +12,7 @@ namespace dfs {
 inline constexpr std::string_view kAccessAclName = "system.posix_acl_access";
 inline constexpr std::string_view kDefaultAclName = "system.posix_acl_default";
 inline constexpr std::string_view kCapabilityName = "security.capability";
+inline constexpr std::string_view kSelinuxLabelName = "security.selinux";
 
 enum class XattrSpace { USER, TRUSTED, SECURITY, ACCESS_ACL, DEFAULT_ACL };
 

@@ -9,7 +9,6 @@ namespace dfs {
 namespace {
 constexpr size_t kStatisticsGrow = 256;  // until it is asked for
 constexpr size_t kWaitingMax = 200;      // calls that are told
-constexpr const char* kSelinuxLabelName = "security.selinux";
 }
 
 Task<void> FuseOps::setxattr(Request& r, InodeId ino, std::string name, kj::Array<kj::byte> value,

@@ -64,7 +64,8 @@ int get(const Where& where, Arguments a) {
 void addOptions(Tool& tool, CLI::App* verb, std::shared_ptr<Arguments> a) {
   addClusterOptions(tool, verb, false);
   verb->add_flag("-r,--recursive", a->options.recursive, "Copy a directory's contents recursively");
-  verb->add_flag("-p,--preserve", a->options.preserve, "Preserve modes and times");
+  verb->add_flag("-p,--preserve", a->options.preserve,
+                 "Preserve modes and times; for put also owners, ACLs, attributes and hard links");
   verb->add_flag("--resume", a->options.resume,
                  "Keep partial copies when interrupted, resume them on the next run, and skip "
                  "files of the same size and time; preserves times");

@@ -39,6 +39,7 @@ class LocalSource {
 
   bool isFile() const { return S_ISREG(st_.st_mode); }
   const struct stat& info() const { return st_; }
+  int fd() const { return file_; }
   bool changed() const;  // since it was opened: a file's contents may have
   bool hasGrown() const;
   const std::string& path() const { return path_; }

@@ -8,7 +8,7 @@ namespace dfs {
 
 struct TransferOptions {
   bool recursive = false;
-  bool preserve = false;  // modes and times
+  bool preserve = false;  // modes and times; for put, all of put_attributes.h and hard links
   bool resume = false;
   std::string at;  // of get: a name in `.snap`; empty: the present
   bool times() const {

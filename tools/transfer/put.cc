@@ -78,6 +78,7 @@ Task<void> Put::one(Spot to, std::string path, std::string local) {
   bool resume = options_.resume && source.isFile();
   if (resume && isThere(to, source.info())) {
     progress_.skipped(static_cast<uint64_t>(source.info().st_size));
+    if ((*to.inode)->uid == source.info().st_uid) offerForLinks(source.info(), *to.inode);
     co_return;
   }
   auto part = partName(to.name, resume ? markOf(source.info()) : remote_.env().random.next());
@@ -104,11 +105,30 @@ Task<void> Put::one(Spot to, std::string path, std::string local) {
     remote_.temporaries.insert({to.directory->ino, part});  // nothing can resume it
     failErrno(local, kFileChanged);
   }
-  if (options_.times() && source.isFile()) {
+  bool replaces = to.inode && to.inode->isFile();  // and then keeps the old owner
+  if (options_.preserve && source.isFile() && !replaces) {
+    co_await preserveOf(source, file.inode()->ino, path, rights.mode);
+  } else if (options_.times() && source.isFile()) {
     co_await setLike(file.inode()->ino, path, source.info(), rights.mode);
   }
-  co_await remote_.must(finishFile(remote_.tree(), file, to, how), path);
+  auto finished = co_await remote_.must(finishFile(remote_.tree(), file, to, how), path);
   remote_.temporaries.erase({to.directory->ino, part});
+  if (!replaces || finished.uid == source.info().st_uid) offerForLinks(source.info(), file.inode());
+}
+
+void Put::offerForLinks(const struct stat& source, const HeldInode& copy) {
+  // By the file that was opened: its name may have stood for another during the walk.
+  auto found = linked_.find({source.st_dev, source.st_ino});
+  if (found != linked_.end()) found->second.copy = copy;
+}
+
+Task<void> Put::preserveOf(LocalSource& source, InodeId ino, std::string path,
+                           uint32_t narrowedMode) {
+  kj::Promise<LocalXattrs> read =
+      remote_.files().run([fd = source.fd()]() { return readXattrs(fd); });
+  auto xattrs = co_await kj::mv(read);
+  LocalAttributes attributes{source.info(), kj::mv(xattrs), narrowedMode};
+  co_await preserveAttributes(remote_, progress_, ino, kj::mv(path), kj::mv(attributes));
 }
 
 Task<OpenFile> Put::openPart(HeldInode directory, std::string part, uint32_t mode,

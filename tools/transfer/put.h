@@ -9,6 +9,7 @@
 #include "tools/transfer/local.h"
 #include "tools/transfer/options.h"
 #include "tools/transfer/progress.h"
+#include "tools/transfer/put_attributes.h"
 #include "tools/transfer/remote.h"
 
 #include <map>
@@ -35,6 +36,7 @@ class Put {
     std::string path;  // from the top
     struct stat info;
     std::string target;  // of a symbolic link
+    LocalXattrs xattrs;  // of a directory, with -p
   };
   struct Sending {
     LocalSource& source;
@@ -54,6 +56,8 @@ class Put {
   Task<void> fileTo(std::string local, std::string path);
   Rights rightsOf(const std::string& local, const struct stat& info, const Attr& into);
   Task<void> one(Spot to, std::string path, std::string local);  // path: of `to`, for a person
+  Task<void> preserveOf(LocalSource& source, InodeId ino, std::string path, uint32_t narrowedMode);
+  void offerForLinks(const struct stat& source, const HeldInode& copy);
   Task<OpenFile> openPart(HeldInode directory, std::string part, uint32_t mode, std::string path);
   Task<uint64_t> alreadySent(Sending& sending, uint64_t size);
   Task<void> send(Sending& sending);
@@ -61,16 +65,24 @@ class Put {
   Task<void> pieces(Sending& sending);
   Task<void> setLike(InodeId ino, std::string path, struct stat info, uint32_t mode);
   Task<void> tree(std::string local, std::string path);
-  Task<HeldInode> makeDirectory(Spot to, std::string path, uint32_t mode);
+  Task<void> directoryTo(Spot to, std::string path, std::string local, const Entry& entry);
+  Task<void> finishDirectory(std::string path, std::string local, const Entry& entry);
+  Task<HeldInode> existingDirectory(Spot to, std::string path);
   Task<void> worker(std::string local, std::vector<Entry>& entries, size_t& next);
   Task<Spot> spotOf(const Entry& entry);
   Task<void> entryTo(std::string local, const Entry& entry);
+  Task<void> linkedFileTo(Spot to, std::string local, const Entry& entry);
   std::vector<Entry> walk(const std::string& top);
 
   Remote& remote_;
   Progress& progress_;
   const TransferOptions options_;
   std::map<std::string, HeldInode> directories_;  // by path from the top
+  struct LinkedFile {
+    FifoLock turn;                  // among its names
+    std::optional<HeldInode> copy;  // once one of them is there
+  };
+  std::map<std::pair<dev_t, ino_t>, LinkedFile> linked_;
   uint64_t failed_ = 0;
 };
 
