@@ -1,5 +1,9 @@
 #include "tools/setup/leave.h"
 
+#include <fcntl.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
 #include "common/cluster/cluster_source.h"
 #include "common/host/fstab.h"
 #include "common/host/mount_note.h"
@@ -18,6 +22,19 @@
 
 namespace dfs {
 namespace {
+
+bool isMountInUse(const std::string& point) {
+  // MNT_EXPIRE only marks an unused mount, and the next access takes the mark away.
+  bool inUse = umount2(point.c_str(), MNT_EXPIRE | UMOUNT_NOFOLLOW) != 0 && errno == EBUSY;
+  kj::AutoCloseFd access(open(point.c_str(), O_PATH | O_CLOEXEC));
+  return inUse;
+}
+
+[[noreturn]] void failInUse(const std::string& point) {
+  failCommand(kExitFailed,
+              point + " is in use, so nothing was changed. End the programs that `fuser -vm " +
+                  point + "` lists, and repeat this");
+}
 
 class Departure {
  public:
@@ -41,6 +58,7 @@ class Departure {
     printStep("plan: this machine's daemons, settings and key are disabled");
     if (planOnly) return;
 
+    refuseIfInUse(points);
     for (auto& point : points) unmount(point);
     if (retirement) {
       awaitLeader(probe_, cluster_);
@@ -100,6 +118,17 @@ class Departure {
         points.insert(entry.point);
     }
     return points;
+  }
+
+  static void refuseIfInUse(const Points& points) {
+    constexpr int kTries = 20;  // a passing stat() counts as a use
+    for (auto& point : points) {
+      auto isInside = [&point](auto& other) { return other.starts_with(point + "/"); };
+      if (!isDfsMountPoint(point) || std::ranges::any_of(points, isInside)) continue;
+      int tries = 0;
+      for (; tries < kTries && isMountInUse(point); ++tries) usleep(100'000);
+      if (tries == kTries) failInUse(point);
+    }
   }
 
   void unmount(const std::string& point) {

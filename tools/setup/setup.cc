@@ -74,6 +74,7 @@ class Setup {
       services_->replaceMountSource(machine_.mountPoint, machine_.client.get("nameserver"),
                                     rollback_);
     if (!machine_.mountPoint.empty()) mount();
+    if (!machine_.mountPoint.empty()) adviseOnUpdatedb();
     bool addsStore =
         !request_.isInit() && !machine_.stores.empty() && !machine_.stores[0].config.exists();
     if (addsStore) security_.findPredecessors(machine_.stores[0].name());
@@ -164,6 +165,15 @@ class Setup {
     }
     if (!request_.zone.empty()) config.change("zone", request_.zone, rollback_);
     return existed && before != std::pair(config.get("nameserver"), config.get("zone"));
+  }
+
+  static void adviseOnUpdatedb() {
+    // The file is another package's, so it is left to the administrator.
+    auto settings = readWholeFile("/etc/updatedb.conf");
+    if (settings.empty() || settings.find("fuse.dfs") != std::string::npos) return;
+    printStep(
+        "add fuse.dfs to PRUNEFS in /etc/updatedb.conf, or updatedb walks the whole cluster each "
+        "night");
   }
 
   void mount() {

@@ -5,7 +5,9 @@
 machines 7
 key() { on "$1" "grep -h privateKey /etc/dfs/keys/*/machine.json; pgrep ^dfs-mount"; }
 with_systemd host1
-on host1 "dfs init --zone a && for n in \$(seq 40); do echo \$n > /mnt/dfs/f\$n; done; mkdir /mnt/dfs/share" > /dev/null
+on host1 "echo 'PRUNEFS=\"nfs\"' > /etc/updatedb.conf"
+says host1 "dfs init --zone a" 'add fuse.dfs to PRUNEFS'
+on host1 "for n in \$(seq 40); do echo \$n > /mnt/dfs/f\$n; done; mkdir /mnt/dfs/share" > /dev/null
 
 say "four at once"
 invitation=$(invite host1 server --count 4) joins=()
@@ -55,6 +57,9 @@ says host7 "dfs leave --yes" 'stays valid: it is in use on host6 at 10.77.0.6'
 says host7 "dfs join $(invite host1 client --read-only)" 'stays valid: it is in use on host6 at 10.77.0.6'
 ends_with 1 'by its id: .*joined .*, in use.*joined' on host1 "dfs machine revoke host6"
 on host7 "dfs leave --yes" > /dev/null
+on host6 "mkdir /mnt/busy && dfs-mount /mnt/busy --nameserver host1:7400 && cd /mnt/busy && setsid -f sleep 987" &> /dev/null
+for _ in 1 2; do ends_with 1 '/mnt/busy is in use, so nothing was changed' on host6 "dfs leave --yes"; done
+on host6 "grep -q ' /mnt/dfs ' /proc/mounts && pkill -xf 'sleep 987'"
 on host6 "mkdir /mnt/dfs/inner && dfs-mount /mnt/dfs/inner --nameserver host1:7400"
 says host6 "dfs leave --yes && ! grep ' /mnt/dfs' /proc/mounts" 'has left'
 
