@@ -73,6 +73,15 @@ TEST(GatewayStatus, TellsNoPaths) {
   EXPECT_EQ(publicStatus(told, false).find("client1"), told.npos);
 }
 
+TEST(PublicStatus, HasNoAddressInItsAdvice) {
+  auto told = publicStatus(R"({"health": {"issues": [{"since": "2026-01-31T12:00:00Z",
+      "advice": "run `dfs join 10.0.0.7:7400 --with-nameserver`", "what": "[fd00::7]:7400: refused"}]}})",
+                           true);
+  EXPECT_EQ(told.find("7400"), told.npos) << told;
+  EXPECT_NE(told.find("`dfs join ADDRESS --with-nameserver`"), told.npos) << told;
+  EXPECT_NE(told.find("2026-01-31T12:00:00Z"), told.npos) << told;
+}
+
 }  // namespace
 
 }  // namespace dfs::gateway

@@ -5,6 +5,7 @@
 #include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/call.h"
 
+#include <cstring>
 #include <nlohmann/json.hpp>
 
 namespace dfs::gateway {
@@ -42,6 +43,21 @@ Json only(const Json& object, std::initializer_list<const char*> keys) {
   return kept;
 }
 
+void hideAddresses(std::string& text) {
+  // Words of the form HOST:PORT.
+  for (size_t colon = 0; (colon = text.find(':', colon + 1)) != text.npos;) {
+    auto end = std::min(text.find_first_not_of("0123456789", colon + 1), text.size());
+    auto begin = text.find_last_of(" `(,\"'", colon) + 1;
+    auto host = text.substr(begin, colon - begin);
+    bool isTime = host.find_first_not_of("0123456789:-T") == host.npos;
+    bool endsWord = end == text.size() || strchr(" ,;.`)\"'", text[end]) != nullptr ||
+                    text.compare(end, 2, ": ") == 0;
+    if (end == colon + 1 || isTime || !endsWord) continue;
+    text.replace(begin, end - begin, "ADDRESS");
+    colon = begin;
+  }
+}
+
 void hidePaths(Json& sentence) {
   // These name files and mount points, or quote the error of a server's disk after a colon.
   std::string code = sentence.value("code", ""), what = sentence.value("what", "");
@@ -57,6 +73,7 @@ void hidePaths(Json& sentence) {
     auto& text = part.get_ref<std::string&>();
     auto path = std::min(text.find(" /"), text.find(":/"));
     if (path != text.npos) text = text.substr(0, path) + " ...";
+    hideAddresses(text);
   }
 }
 
