@@ -24,14 +24,6 @@ size_t endOfServer(const std::string& text, size_t from) {
   return text.size();
 }
 
-std::string withPort(const std::string& server) {
-  if (server.starts_with(kUnix)) return server;
-  auto bracket = server.rfind(']');
-  auto colon = server.rfind(':');
-  bool has = colon != std::string::npos && (bracket == std::string::npos || colon > bracket);
-  return has ? server : server + ":" + std::to_string(kNamePort);
-}
-
 }  // namespace
 
 ClusterSource parseClusterSource(const std::string& text) {
@@ -45,7 +37,7 @@ ClusterSource parseClusterSource(const std::string& text) {
       source.wrong = "a cluster is named HOST:PORT[,HOST:PORT][:/PATH], not \"" + text + "\"";
       return source;
     }
-    auto address = withPort(server);
+    auto address = withNamePort(server);
     auto wrong = wrongAddress(address.c_str());
     KJ_IF_MAYBE(why, wrong) {
       source.wrong = why->cStr();

@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-namespace dfs {
+#include "common/net/host_port.h"
 
-inline constexpr uint16_t kNamePort = 7400;  // of a name server that says nothing else
+namespace dfs {
 
 struct ClusterSource {
   std::vector<std::string> nameservers;  // "HOST:PORT" or "unix:/path"; empty: none was named

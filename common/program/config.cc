@@ -1,6 +1,7 @@
 #include "common/program/config.h"
 
 #include "common/net/address.h"
+#include "common/net/host_port.h"
 #include "common/program/cli11.h"
 #include "common/text/name_text.h"
 #include "common/text/split.h"
@@ -71,6 +72,11 @@ bool parseBool(const std::string& text, const std::string& where) {
   throw BadSetting{where + " must be true or false, not \"" + text + "\""};
 }
 
+void assignList(Setting& s, std::vector<std::string> items) {
+  for (auto& item : items) item.erase(0, item.find_first_not_of(' '));  // "a, b"
+  *static_cast<std::vector<std::string>*>(s.into) = std::move(items);
+}
+
 void assignText(Setting& s, const std::string& text, const std::string& where) {
   s.origin = where;
   switch (s.kind) {
@@ -78,7 +84,7 @@ void assignText(Setting& s, const std::string& text, const std::string& where) {
       *static_cast<std::string*>(s.into) = text;
       break;
     case Kind::LIST:
-      *static_cast<std::vector<std::string>*>(s.into) = split(text, ',');
+      assignList(s, split(text, ','));
       break;
     case Kind::NUMBER:
       *static_cast<uint64_t*>(s.into) = parseNumber(text, where);
@@ -97,7 +103,7 @@ void assignToml(Setting& s, const toml::node& node, const std::string& where) {
       if (!item.is_string()) throw BadSetting{where + " must be a list of strings"};
       items.push_back(item.as_string()->get());
     }
-    *static_cast<std::vector<std::string>*>(s.into) = items;
+    assignList(s, std::move(items));
   } else if ((s.kind == Kind::TEXT || s.kind == Kind::LIST) && node.is_string()) {
     assignText(s, node.as_string()->get(), where);
   } else if (s.kind == Kind::NUMBER && node.is_integer() && node.as_integer()->get() >= 0) {
@@ -109,6 +115,9 @@ void assignToml(Setting& s, const toml::node& node, const std::string& where) {
                             "true or false"};
     throw BadSetting{where + " must be " + wanted[static_cast<int>(s.kind)]};
   }
+  if (s.kind != Kind::LIST || s.name != "nameserver") return;
+  for (auto& address : *static_cast<std::vector<std::string>*>(s.into))
+    address = withNamePort(address);
 }
 
 std::vector<std::string> textsIn(const Setting& s) {
@@ -258,7 +267,7 @@ struct Settings::Impl {
         for (auto& item : s->givenList) {
           for (auto& part : split(item, ',')) all.push_back(part);
         }
-        *static_cast<std::vector<std::string>*>(s->into) = all;
+        assignList(*s, std::move(all));
       } else {
         assignText(*s, s->given, "--" + s->name);
       }

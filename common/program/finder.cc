@@ -4,6 +4,7 @@
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
 #include "common/net/address.h"
+#include "common/net/host_port.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/split.h"
@@ -52,13 +53,15 @@ std::vector<std::string> fromConfig() {
   try {
     auto table = toml::parse_file(kClientConfig);
     auto node = table["nameserver"];
-    if (auto text = node.value<std::string>()) return split(*text, ',');
     std::vector<std::string> all;
+    if (auto text = node.value<std::string>()) all = split(*text, ',');
     if (auto list = node.as_array()) {
       for (auto& item : *list) {
         if (auto text = item.value<std::string>()) all.push_back(*text);
       }
     }
+    for (auto& address : all)
+      address = withNamePort(address.erase(0, address.find_first_not_of(' ')));
     return all;
   } catch (const toml::parse_error& e) {
     KJ_FAIL_REQUIRE("the configuration cannot be read", kClientConfig,

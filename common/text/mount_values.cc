@@ -1,6 +1,7 @@
 #include "common/text/mount_values.h"
 
 #include "common/base/limits.h"
+#include "common/text/size_parser.h"
 
 #include <cctype>
 
@@ -21,12 +22,8 @@ uint64_t mountSecondsOf(const std::string& text) {
 }
 
 uint64_t mountBytesOf(const std::string& text) {
-  auto unitAt = text.find_first_of("KMGkmg");
-  auto number = decimalOrZero(text.substr(0, unitAt), 12);
-  if (unitAt == std::string::npos) return number;
-  auto rest = text.substr(unitAt + 1);
-  auto shift = 10 * std::string_view(" KMG").find(static_cast<char>(toupper(text[unitAt])));
-  return (rest.empty() || rest == "i") && number <= UINT64_MAX >> shift ? number << shift : 0;
+  auto bytes = parseSize(text);
+  return bytes.ok() ? *bytes : 0;
 }
 
 uint32_t mountCountOf(const std::string& text) {

@@ -10,7 +10,7 @@ namespace dfs {
 
 // 0: it is malformed.
 uint64_t mountSecondsOf(const std::string& text);  // "30" or "30s"
-uint64_t mountBytesOf(const std::string& text);    // "256M" or "256Mi": powers of 1024
+uint64_t mountBytesOf(const std::string& text);    // as parseSize()
 uint32_t mountCountOf(const std::string& text);
 
 std::string whyWrongMountValue(const std::string& option, const std::string& value);

@@ -15,7 +15,7 @@ line overrides the environment, which overrides the file, which overrides the de
 suggests the closest valid one. A value of the wrong type is also an error.
 
 A list is an array of strings, or one comma-separated string. For *nameserver* any one member of the group is enough; the others are
-discovered.
+discovered. In a file its port may be left out, and is then 7400.
 
 *dfs init* and *dfs join* write a machine's files. *dfs config init* writes a commented file, *dfs config check* validates one, and
 *dfs config show* shows where each value comes from.

@@ -61,7 +61,7 @@ lets a machine's first mount succeed while one is down.
 	never; always.
 
 *mem=*_SIZE_
-	Memory limit for the caches of *dfs-mount*, with a margin for requests in progress (256M, or 256Mi). Half is for the metadata cache, which
+	Memory limit for the caches of *dfs-mount*, with a margin for requests in progress (256M or 256Mi; 256MB is decimal). Half is for the metadata cache, which
 	evicts what was used least recently. An eighth is for the state of files with a lease: above that, those that have been idle for a second
 	give it back. An eighth holds read-ahead and small files that were just written.
 	The last quarter holds unsynced writes; the mount syncs early to stay

@@ -26,7 +26,7 @@ void readValues(FileVerb& verb) {
     verb.mode = std::stoul(verb.modeText, nullptr, 8);
   }
   if (!verb.minAgeText.empty()) {
-    verb.minAgeSec = parseDuration(verb.minAgeText);
+    verb.minAgeSec = durationCalled("--min-age", verb.minAgeText);
     if (!verb.minAgeSec)
       failCommand(kExitUsage,
                   verb.minAgeText + " is not a valid duration; use a value like 0s, 15m or 2h");

@@ -1,9 +1,18 @@
 // The command lines of the verbs on files and on their past. tools/files does their work.
 
+#include "common/text/time_text.h"
 #include "tools/dfs/file_verb.h"
 
 namespace dfs {
 namespace {
+
+std::string inDays(const std::string& word) {
+  // "30d" and "2w" become numbers. Anything else is left to the option's own check.
+  constexpr uint64_t kDaySec = 86'400;
+  auto seconds = parseDuration(word);
+  bool hasUnit = word.find_first_not_of("0123456789 ") != std::string::npos;
+  return hasUnit && seconds && *seconds % kDaySec == 0 ? std::to_string(*seconds / kDaySec) : word;
+}
 
 void addReading(Tool& tool) {
   auto& ls = addVerb(tool, tool.app.add_subcommand("ls", "List directories, without a mount"),
@@ -134,7 +143,7 @@ void addPast(Tool& tool) {
   keep.operands("Directories")->required();
   auto days = keep.line->add_option_function<uint32_t>(
       "--days", [&keep](uint32_t n) { keep.days = n; }, "Retention in days; 0 keeps nothing");
-  days->check(CLI::Range(0u, kKeepDaysMax));
+  days->transform(inDays)->check(CLI::Range(0u, kKeepDaysMax));
   auto age =
       keep.option("--min-age", keep.minAgeText, "DURATION",
                   "Keep versions that existed for less than DURATION only for the grace period");

@@ -1,5 +1,5 @@
 #pragma once
-// Parses a command line without CLI11's syntax for lists, by which `dfs rm '[a,b]'` would name two files.
+// Parses a command line without CLI11's syntax for lists, by which `dfs rm '[a,b]'` would name two files. Numbers are decimal.
 
 #include "common/program/cli11.h"
 

@@ -4,6 +4,7 @@
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
 #include "tools/dfs/group_status.h"
+#include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 #include "tools/status/store_text.h"
 
@@ -34,7 +35,7 @@ int showStores(const Where& where, const NodeRequest& asked, StoreRenderer rende
 }
 
 int give(const Where& where, const NodeRequest& asked, Order order) {
-  auto seconds = parseDuration(asked.time);
+  auto seconds = durationCalled("--for", asked.time);
   if (!seconds) failCommand(kExitUsage, "--for takes a time, as 90s, 15m, 1h or 2d");
   bool planOnly = !asked.yes && (order == Order::DRAIN || order == Order::REMOVE);
   ClusterClient cluster(where);

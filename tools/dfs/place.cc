@@ -6,15 +6,18 @@
 #include "common/host/mounts.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "common/text/name_text.h"
 #include "common/text/time_text.h"
 #include "tools/transfer/resolved_path.h"
 
+#include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <ctime>
+#include <iostream>
 
 namespace dfs {
 namespace {
@@ -70,6 +73,11 @@ Place placeIn(const Where& where, const std::string& given, bool change) {
                       " is not a cluster path: use HOST:PORT:/PATH, a path inside a mount, or with "
                       "--nameserver or --root a path from the cluster's root");
     }
+    struct stat local {};
+    if (given != "/" && lstat(given.c_str(), &local) == 0) {
+      std::cerr << "dfs: " << shown(given) << " is in no mount of DFS; using "
+                << shown(configuredNameservers().front() + ":" + given) << "\n";
+    }
   }
   return {findNameservers(where), given, ""};
 }
@@ -96,6 +104,16 @@ Time timeCalled(const std::string& word) {
 
 std::string stateCalled(const std::string& word) {
   return isSnapshotName(word) ? word : exactTime(timeCalled(word));
+}
+
+std::optional<uint64_t> durationCalled(const char* option, const std::string& word) {
+  auto seconds = parseDuration(word);
+  if (seconds.value_or(0) != 0 && word.find_first_not_of("0123456789 ") == std::string::npos) {
+    std::cerr << "dfs: warning: " << option << " " << *seconds
+              << " has no unit, so it means seconds; write " << *seconds << "s, " << *seconds
+              << "m, " << *seconds << "h or " << *seconds << "d\n";
+  }
+  return seconds;
 }
 
 uint32_t intervalCalled(const std::string& word) {

@@ -3,6 +3,8 @@
 //
 // Thread: main's.
 
+#include <optional>
+
 #include "common/base/ids.h"
 #include "common/program/finder.h"
 
@@ -25,6 +27,8 @@ Place placeIn(const Where& where, const std::string& given, bool change);
 // Throws (usage, denied) if it is none of kPlaceForms, or is to be changed in a read-only mount.
 std::string defaultPlace(const Where& where);  // "." inside a mount, else the cluster's root
 Time timeCalled(const std::string& word);      // throws (usage) unless it is one of kTimeForms
+std::optional<uint64_t> durationCalled(const char* option, const std::string& word);
+// As parseDuration(), with a warning if it has no unit.
 uint32_t intervalCalled(const std::string& word);  // seconds; throws (usage) without a unit
 bool isSnapshotName(const std::string& word);  // a file name that is none of these
 std::string stateCalled(const std::string& word);

@@ -57,7 +57,7 @@ void readFixedUser(const std::string& text, Restrictions& into) {
 }
 
 int inviteMachine(const Where& where, const SecurityRequest& asked) {
-  auto seconds = parseDuration(asked.time).value_or(0);
+  auto seconds = durationCalled("--for", asked.time).value_or(0);
   if (seconds == 0) failCommand(kExitUsage, "--for takes a time, as 15m, 1h or 2d");
   auto restrictions = asked.restrictions;
   if (!asked.user.empty()) readFixedUser(asked.user, restrictions);

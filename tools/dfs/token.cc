@@ -4,6 +4,7 @@
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
+#include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
 #include "tools/gateway/state/accounts.h"
@@ -37,7 +38,7 @@ bool isOwnedBy(const Identity& identity, const Caller& self) {
 }
 
 Task<void> createOne(State& state, const Caller& self, const TokenArguments& a) {
-  auto lifeSec = parseDuration(a.life).value_or(0);
+  auto lifeSec = durationCalled("--for", a.life).value_or(0);
   if (lifeSec == 0 && !a.life.empty())
     failCommand(kExitUsage, "--for takes a time like 12h or 90d");
   auto identity = identityOf(a.word);

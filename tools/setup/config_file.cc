@@ -1,6 +1,7 @@
 #include "tools/setup/config_file.h"
 
 #include "common/host/whole_file.h"
+#include "common/net/host_port.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/split.h"
@@ -51,7 +52,12 @@ std::string ConfigFile::get(const std::string& key, const std::string& fallback)
 }
 
 std::vector<std::string> ConfigFile::list(const std::string& key) const {
-  return split(get(key), ',');
+  auto items = split(get(key), ',');
+  for (auto& item : items) {
+    item.erase(0, item.find_first_not_of(' '));
+    if (key == "nameserver") item = withNamePort(item);
+  }
+  return items;
 }
 
 void ConfigFile::suggest(const std::string& key, const std::string& value) {

@@ -217,7 +217,7 @@ class Requests(CsiTest):
     def test_invalid_requests_create_nothing(self):
         for capability in BLOCK, {'mount': {}}, SHARED | {'mount': {'fs_type': 'ext4'}}, with_flags('ro,subdir=/'):
             self.expect('INVALID_ARGUMENT', create, 'a', volume_capabilities=[SHARED, capability])
-        for option in 'mem=1Mi', 'mem=256MB', 'mem=17179869185G', 'mem', 'timeo=0', 'snapdir=a/b', 'ro=1':
+        for option in 'mem=1Mi', 'mem=256XB', 'mem=17179869185G', 'mem', 'timeo=0', 'snapdir=a/b', 'ro=1':
             self.expect('INVALID_ARGUMENT', create, 'a', volume_capabilities=[with_flags(option)])
         for parameters in {'mode': '8'}, {'uid': '-1'}, {'gid': '4294967296'}, {'inodes': ''}, {'other': '1'}:
             self.expect('INVALID_ARGUMENT', create, 'a', parameters=parameters)

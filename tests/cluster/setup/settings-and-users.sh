@@ -34,7 +34,7 @@ refused store 'scrub_day = 1' 'did you mean "scrub_days"'
 refused store 'scrub_days = "x"' 'line [0-9]*: scrub_days must be a whole number'
 refused store 'repair_share = 200' '1 to 100'
 refused name 'log_level = "loud"' 'must be debug'
-refused client 'nameserver = "host1"' 'HOST:PORT'
+refused client 'nameserver = ":7400"' 'HOST:PORT'
 refused http 'cert = "/nowhere"' 'No such file'
 ends_with 2 "HOST:PORT" config init store listen=nowhere --force
 ends_with 4 "dfs config init" "$DFS" config check name --file "$ROOT/none.toml"
