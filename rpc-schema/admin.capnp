@@ -42,6 +42,7 @@ interface Admin {
     end @8 :UInt64;
     waiting @9 :Bool;
     sinceMs @10 :UInt64;     # of the clock on the wall, since 1970; after a restart of the name server: its start
+    uid @11 :UInt32 = 0xffffffff;  # the default: unknown
   }
   giveUpDisk @9 (store :Text) -> (err :T.Errno);
   # By name or uuid: the disk that it served last with is lost for good. Chains that wait for it go on with
@@ -75,4 +76,6 @@ interface Admin {
   blockPaths @15 (use :BlockUse, fromByte :UInt32, writtenIn :UInt64) -> (paths :List(Data), more :UInt32);
   # Where the block's bytes from that offset on appear through this row: the live file, then DIR/.snap/NAME/... for each snapshot.
   # With writtenIn, only the snapshots that a write in that epoch has damaged. more: how many paths were left out.
+  load @16 () -> (json :Text);
+  # What the busiest clients are doing, by user and program: common/status/load.h.
 }

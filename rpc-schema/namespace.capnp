@@ -76,12 +76,13 @@ interface Session {
   struct Claim { ino @0 :UInt64; sequence @1 :UInt64; lease @2 :Lease; pinned @3 :Bool; isNew @4 :Bool; }
   # isNew: made by applyInOrder(), and not answered yet: the inode may not be there.
 
-  renew @1 (stalledChain :UInt32) -> (err :T.Errno, leaseMs :UInt32, view :UInt64, now :T.Time, index :UInt64,
+  renew @1 (stalledChain :UInt32, load :LoadReport) -> (err :T.Errno, leaseMs :UInt32, view :UInt64, now :T.Time, index :UInt64,
                   drop :UInt64, room :Bool, activeMs :UInt64);
   # stalledChain: one for which a request has waited for several seconds, or 0. activeMs: as in Moment.
   # The client counts its lease from when it sent this. STALE: the session has ended. now: as in attach.
   # index: of the moment, which has moved on. drop: the last that was sent; only who has handled it may go on answering from memory.
   # room: new names find some, also such as come later by applyInOrder().
+  # load: since the last one; absent from older clients, and if that was less than half a second ago.
 
   lookup @2 (parent :UInt64, name :Data, saved :Bool, own :Bool, unconfirmed :Bool, listBelow :UInt32)
       -> (err :T.Errno, attr :T.Attr, isHeld :Bool, keep :Keep, grant :UInt64, rows :List(T.Row), view :UInt64,
@@ -178,8 +179,8 @@ interface Session {
   # not set; DEAD_LOCK (POSIX locks only): waiting would close a circle; INTR: given up by cancelLock;
   # NO_SPACE: kLocksPerSessionMax. Repeating it does it once. A wait that is cut off by a reattach is
   # asked for again by the client.
-  testLock @20 (lock :FileLock) -> (err :T.Errno, blocker :FileLock);
-  # The first lock that would be in the way; kind `none`: there is none.
+  testLock @20 (lock :FileLock) -> (err :T.Errno, blocker :FileLock, host :Text, pid :UInt32);
+  # The first lock that would be in the way; kind `none`: there is none. host, pid: of its holder; blocker.pid is 0 on another host.
   cancelLock @21 (ticket :UInt64) -> (err :T.Errno);
   # Gives a wait up. If it was granted meanwhile, that answer stands.
 
@@ -295,6 +296,25 @@ interface Session {
     ino @0 :UInt64;
     levels @1 :UInt32;   # of subdirectories
   }
+
+  historyUsage @46 (directory :UInt64, credentials :T.Credentials, cursor :Data)
+      -> (err :T.Errno, owners :List(OwnerUsage), next :Data);
+  # What the trash and old versions below the directory take, by owner; unless the user is an administrator, only the user's own.
+  # One bounded piece of the sum; an empty `next`: the last. Older name servers do not know this call.
+  struct OwnerUsage { uid @0 :UInt32; usage @1 :T.Usage; }
+}
+
+struct LoadReport {
+  # As in common/base/load.h.
+  ms @0 :UInt64;
+  programs @1 :List(Program);
+  struct Program {
+    uid @0 :UInt32;
+    name @1 :Data;
+    operations @2 :UInt64;
+    bytesRead @3 :UInt64;
+    bytesWritten @4 :UInt64;
+  }
 }
 
 struct DiffQuery {
@@ -404,6 +424,7 @@ struct FileLock {
   start @4 :UInt64;      # of bytes; flock: 0
   end @5 :UInt64;        # the last one; 2^63 - 1 and above: to the end, however far; flock: that
   pid @6 :UInt32;        # on the host that holds it, for people and F_GETLK
+  uid @7 :UInt32 = 0xffffffff;  # who took it, for people and for the limit on locks; the default: unknown
   enum Space { posix @0; flock @1; }
   enum Kind { none @0; read @1; write @2; }
 }

@@ -91,6 +91,8 @@ inline void toWire(const Time& t, schema::Time::Builder b) {
   b.setNsec(t.nsec);
 }
 
+inline constexpr uint32_t kUnknownUid = UINT32_MAX;  // Linux gives it to no user
+
 }  // namespace dfs
 
 template <typename Tag> struct std::hash<dfs::Id<Tag>> {

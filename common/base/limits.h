@@ -67,6 +67,8 @@ inline constexpr size_t kWatchesMax = 100'000;  // inodes of which one client re
 
 // File locks.
 inline constexpr uint32_t kLocksPerSessionMax = 65536;      // ranges
+inline constexpr uint32_t kLocksReserved = 32768;           // beyond those, for users with few
+inline constexpr uint32_t kLocksReservedPerUser = 1024;
 inline constexpr uint32_t kLockCallsPerSessionMax = 16384;  // that wait; more are asked for again
 inline constexpr uint32_t kDelegationsPerSessionMax =
     256;                                            // files whose locks a client decides itself

@@ -54,6 +54,7 @@ int detachMount(const std::string& path, bool lazy);
 // Blocks while the kernel writes back, so the one who serves the mount must not call it from the thread that serves.
 
 inline constexpr const char* kStatisticsName = "system.dfs.stats";
+inline constexpr const char* kLockHoldersName = "system.dfs.lock-holders";  // the same, with those
 // The extended attribute of a mount's root from which `dfs stats` reads: {"schema":1,"requests":{...},"client":{...},"waiting":[...]}. For
 // names in `system` the kernel looks at no mode first, which would be a question to the name server.
 inline constexpr const char* kStatisticsOldName = "user.dfs.stats";

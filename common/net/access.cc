@@ -52,9 +52,9 @@ class MethodTable {
     add<schema::Session>(
         members, {"usage", "quotas", "setQuota", "reserve", "snapshots", "changeSnapshots", "diff",
                   "offsite", "changeOffsite", "settings", "takeOver", "listTrees", "applyInOrder",
-                  "appliedRequests"});
+                  "appliedRequests", "historyUsage"});
     add<schema::Session>(clients, {"delegateLocks", "returnLocks"});
-    add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks"});
+    add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks", "load"});
     add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "blockPaths", "settle"});
     add<schema::Admin>(commands, {"giveUpDisk", "order", "discard", "dump", "backUp"});
     add<schema::Admin::Dump>(servers, {"next"});

@@ -37,7 +37,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "NameServer", "attach died"},
     {Access::RESTRICTED, "Session", "usage quotas setQuota reserve snapshots changeSnapshots"},
     {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings takeOver listTrees"},
-    {Access::RESTRICTED, "Session", "applyInOrder appliedRequests"},
+    {Access::RESTRICTED, "Session", "applyInOrder appliedRequests historyUsage"},
     {Access::RESTRICTED, "Session",
      "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
      "unpin "
@@ -47,7 +47,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "StoreAdmin", "status"},
     {Access::RESTRICTED, "StorageDaemon", "read write sync readSmall writeSmall update"},
     {Access::CLIENT, "NameDoor", "admin"},
-    {Access::CLIENT, "Admin", "status view resolve rows paths locks"},
+    {Access::CLIENT, "Admin", "status view resolve rows paths locks load"},
     {Access::CLIENT, "Session", "delegateLocks returnLocks"},
     {Access::CLIENT, "StoreDoor", "via"},
     {Access::SERVER, "NameDoor", "registry raft relayed"},

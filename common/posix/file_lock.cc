@@ -12,6 +12,7 @@ Outcome<FileLock> fromWire(schema::FileLock::Reader lock) {
   to.kind = lock.getKind();
   to.span = {lock.getStart(), std::min(lock.getEnd(), kLockEnd)};
   to.pid = lock.getPid();
+  to.uid = lock.getUid();
   bool known =
       (to.space == LockSpace::POSIX || to.space == LockSpace::FLOCK) &&
       (to.kind == LockKind::NONE || to.kind == LockKind::READ || to.kind == LockKind::WRITE);
@@ -29,6 +30,7 @@ void toWire(const FileLock& lock, schema::FileLock::Builder to) {
   to.setStart(lock.span.start);
   to.setEnd(lock.span.end);
   to.setPid(lock.pid);
+  to.setUid(lock.uid);
 }
 
 LockRanges::Map::const_iterator LockRanges::firstAt(uint64_t start) const {

@@ -36,6 +36,7 @@ struct FileLock {
   LockKind kind = LockKind::NONE;
   LockSpan span;
   uint32_t pid = 0;
+  uint32_t uid = kUnknownUid;
 };
 
 Outcome<FileLock> fromWire(schema::FileLock::Reader lock);
@@ -74,6 +75,9 @@ class LockRanges {
   bool empty() const { return ranges_.empty(); }
   size_t size() const { return ranges_.size(); }
 
+  uint32_t uid() const { return uid_; }  // who took the last of them
+  void noteUser(uint32_t uid) { uid_ = uid == kUnknownUid ? uid_ : uid; }
+
  private:
   using Map = std::map<uint64_t, Range>;
   Map::const_iterator firstAt(uint64_t start) const;
@@ -81,6 +85,7 @@ class LockRanges {
   void cut(LockSpan span);
 
   Map ranges_;  // by start
+  uint32_t uid_ = kUnknownUid;
 };
 
 }  // namespace dfs

@@ -260,6 +260,7 @@ void fields(auto& io, Is<Chains> auto& s) {
 void fields(auto& io, Is<Space> auto& s) {
   io("bytes", s.bytes);
   io("bytesFree", s.bytesFree);
+  io.optional("bytesReclaimable", s.bytesReclaimable);
 }
 
 void fields(auto& io, Is<Session> auto& s) {
@@ -274,6 +275,7 @@ void fields(auto& io, Is<Session> auto& s) {
   io("locks", s.locks);
   io.optional("version", s.version);
   io.optional("recoveries", s.recoveries);
+  io.optional("calls", s.calls);
 }
 
 void fields(auto& io, Is<Counts> auto& s) {

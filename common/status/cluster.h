@@ -139,7 +139,8 @@ struct Chains {
 };
 
 struct Space {
-  uint64_t bytes = 0, bytesFree = 0;  // for file data
+  uint64_t bytes = 0, bytesFree = 0;              // for file data
+  std::optional<uint64_t> bytesReclaimable = {};  // used, but history would give them up
 };
 
 struct Session {
@@ -151,6 +152,7 @@ struct Session {
   uint64_t leases = 0, pins = 0, locks = 0;
   std::optional<std::string> version = {};  // of a mount that reports it
   std::optional<uint32_t> recoveries = {};  // from crashes, if there were any
+  std::optional<uint64_t> calls = {};       // to this leader
 };
 
 struct Counts {

@@ -35,11 +35,18 @@ void fields(auto& io, Is<Client> auto& s) {
   io("recalled", s.recalled);
 }
 
+void fields(auto& io, Is<LockHolder> auto& s) {
+  io("uid", s.uid);
+  io("pid", s.pid);
+  io("host", s.host);
+}
+
 void fields(auto& io, Is<PendingRequest> auto& s) {
   io("request", s.request);
   io("thread", s.thread);
   io("inode", s.inode);
   io("ms", s.ms);
+  io.optional("lockHolder", s.lockHolder);
 }
 
 void fields(auto& io, Is<Mount> auto& s) {

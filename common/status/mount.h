@@ -36,10 +36,17 @@ struct Client {
   std::vector<uint64_t> recalled;  // inodes
 };
 
+struct LockHolder {
+  std::optional<uint32_t> uid;  // none: its mount or the name server is too old to tell
+  uint32_t pid = 0;
+  std::string host;
+};
+
 struct PendingRequest {
   std::string request;  // its kind
   int64_t thread = 0;
   uint64_t inode = 0, ms = 0;
+  std::optional<LockHolder> lockHolder = {};  // only under kLockHoldersName, for the asker's own
 };
 
 inline constexpr const char* kAllRequests = "all";

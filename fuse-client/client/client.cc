@@ -109,7 +109,7 @@ Client::Client(Env& env, VfsOptions options)
       history_(metadata_, reader_.readAhead(), refs_, writes_, pastTree_, snaps_, router_, soft_),
       snapshots_(env, metadata_, pastTree_, soft_, options_.readOnly),
       offsite_(metadata_, soft_),
-      openRights_(session_, router_),
+      openRights_(session_, router_, privileges_),
       housekeeper_(env, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
                    tasks_, options_.memoryBytes / 8),
       events_(session_, kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_,
@@ -374,7 +374,7 @@ kj::Promise<Outcome<Vfs::Opened>> Client::open(InodeId ino, int flags, Caller ca
   if (writes && (isReadOnly() || isPast(ino))) return Outcome<Opened>(Errno::RO_FS);
   if (session_.lockout().isActive()) return Outcome<Opened>(Errno::ACCESS);
   if (!openRights_.applies(flags, caller)) return openPermitted(ino, flags, kj::mv(caller));
-  kj::Promise<Errno> checked = openRights_.check(ino, flags, caller);
+  kj::Promise<Errno> checked = soft_(openRights_.check(ino, flags, caller));
   return checked.then([this, ino, flags, caller](Errno err) -> kj::Promise<Outcome<Opened>> {
     if (err != Errno::OK) return Outcome<Opened>(err);
     return openPermitted(ino, flags, caller);
@@ -484,6 +484,10 @@ kj::Promise<Errno> Client::lock(FileHandle handle, FileLock lock, bool wait,
 kj::Promise<Outcome<FileLock>> Client::testLock(FileHandle handle, FileLock lock) {
   if (isPast(handle)) return Outcome<FileLock>(FileLock());
   return soft_(lockCalls_.testLock(handle, lock));
+}
+
+kj::Promise<Outcome<LockBlocker>> Client::blockerOf(FileHandle handle, FileLock lock) {
+  return soft_(lockCalls_.blockerOf(handle, lock));
 }
 
 }  // namespace dfs

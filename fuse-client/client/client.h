@@ -83,6 +83,7 @@ class Client final : public Vfs {
   kj::Promise<Errno> lock(FileHandle handle, FileLock lock, bool wait,
                           kj::Promise<void> interrupted) override;
   kj::Promise<Outcome<FileLock>> testLock(FileHandle handle, FileLock lock) override;
+  kj::Promise<Outcome<LockBlocker>> blockerOf(FileHandle handle, FileLock lock) override;
   kj::Promise<Outcome<DirHandle>> opendir(InodeId ino) override;
   kj::Promise<Outcome<std::vector<Listing>>> readdir(InodeId ino, DirHandle handle, uint64_t cookie,
                                                      uint32_t entriesMax, bool attrs) override;
@@ -108,6 +109,9 @@ class Client final : public Vfs {
   kj::Promise<void> syncAll() override { return lifecycle_.syncAll(); }
   kj::Promise<void> detach() override { return lifecycle_.stop(); }
   StateTransfer& transfer() override { return transfer_; }
+  void countLoad(uint32_t uid, std::string_view program, const LoadCounts& counts) override {
+    session_.load().count(uid, program, counts);
+  }
   std::string describe() override;
 
  private:

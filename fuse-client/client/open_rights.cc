@@ -55,10 +55,14 @@ Task<Errno> OpenRights::check(InodeId ino, int flags, Caller caller) {
     if ((reads && !mayRead) || (writes && !permits(*attr, acl, *user, 2))) co_return Errno::ACCESS;
   }
   if (!writes) co_return Errno::OK;
-  if ((attr->mode & kSetIdBits) != 0) co_return Errno::PERM;
-  if (!attr->xattrs) co_return Errno::OK;
-  auto capability = co_await router_.getxattr(ino, std::string(kCapabilityName));
-  co_return capability.ok() ? Errno::PERM : Errno::OK;
+  if (attr->xattrs) {
+    auto capability = co_await router_.getxattr(ino, std::string(kCapabilityName));
+    if (capability.ok()) co_return Errno::PERM;
+  }
+  if ((attr->mode & kSetIdBits) == 0) co_return Errno::OK;
+  if (caller.uid == 0) co_return Errno::PERM;
+  // A user's first write would clear the bits, but the servers grant no lease before that.
+  co_return co_await privileges_.dropSetIdUnleased(ino, caller.uid);
 }
 
 }  // namespace dfs

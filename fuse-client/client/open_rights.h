@@ -6,16 +6,19 @@
 
 #include "fuse-client/history/inode_router.h"
 #include "fuse-client/remote/session.h"
+#include "fuse-client/write/privileges.h"
 
 namespace dfs {
 
 class OpenRights {
  public:
-  OpenRights(Session& session, InodeRouter& router) : session_(session), router_(router) {}
+  OpenRights(Session& session, InodeRouter& router, Privileges& privileges)
+      : session_(session), router_(router), privileges_(privileges) {}
 
   bool applies(int flags, const Caller& caller) const;  // otherwise check() would say OK
   Task<Errno> check(InodeId ino, int flags, Caller caller);
-  // ACCESS: the mapped user may not. PERM: it would write a file with set-id bits or capabilities.
+  // ACCESS: the mapped user may not. PERM: it would write a file with capabilities, or as root one with
+  // set-id bits. For another user it clears these bits.
 
  private:
   std::optional<Caller> mapped(
@@ -23,6 +26,7 @@ class OpenRights {
 
   Session& session_;
   InodeRouter& router_;
+  Privileges& privileges_;
 };
 
 }  // namespace dfs

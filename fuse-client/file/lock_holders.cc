@@ -52,6 +52,7 @@ void LockHolders::forget(Holder& holder) {
 
 void LockHolders::hold(Holder& holder, const FileLock& lock) {
   holder.held.set(lock.span, lock.kind, lock.pid);
+  holder.held.noteUser(lock.uid);
   holder.pid = lock.pid;
   holder.bytes = holder.sinceMs == nullptr ? lock.span : holder.bytes.with(lock.span);
   if (holder.sinceMs == nullptr) holder.sinceMs = clock_.bootMs();

@@ -87,7 +87,7 @@ class LockHolders {
     Signal moved;                       // ops has
 
     FileLock lockOn(const LockRanges::Range& range) const {
-      return {key.ino, key.owner, key.space, range.kind, range.span, range.pid};
+      return {key.ino, key.owner, key.space, range.kind, range.span, range.pid, held.uid()};
     }
     bool mayDowngrade(const Operation& op) const {
       return op.wait && key.space == LockSpace::POSIX && op.lock.kind == LockKind::READ &&

@@ -78,16 +78,29 @@ Task<Outcome<FileLock>> Locks::findBlocker(FileLock lock) {
     }
     co_await delegations_.changed();
   }
-  auto answer = co_await oplog_.askAfter<schema::Session::TestLockResults>(
+  auto answer = co_await askBlocker(lock);
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  auto blocker = answer.getBlocker();
+  if (blocker.getKind() == LockKind::NONE) co_return FileLock();
+  co_return fromWire(blocker);
+}
+
+Task<Outcome<LockBlocker>> Locks::blockerOf(FileLock lock) {
+  // No call waits under a delegation, so the name server knows.
+  auto answer = co_await askBlocker(lock);
+  if (answer.getErr() != Errno::OK) co_return answer.getErr();
+  if (answer.getBlocker().getKind() == LockKind::NONE) co_return Errno::NO_ENT;
+  co_return LockBlocker{answer.getBlocker().getUid(), answer.getPid(), answer.getHost().cStr()};
+}
+
+kj::Promise<capnp::Response<schema::Session::TestLockResults>> Locks::askBlocker(
+    const FileLock& lock) {
+  return oplog_.askAfter<schema::Session::TestLockResults>(
       [lock](schema::Session::Client& session) {
         auto request = session.testLockRequest();
         toWire(lock, request.initLock());
         return request;
       });
-  if (answer.getErr() != Errno::OK) co_return answer.getErr();
-  auto blocker = answer.getBlocker();
-  if (blocker.getKind() == LockKind::NONE) co_return FileLock();
-  co_return fromWire(blocker);
 }
 
 kj::Promise<void> Locks::unlockAll(kj::Own<Holder> holder) {

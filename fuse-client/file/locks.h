@@ -31,6 +31,7 @@ class Locks {
   // As Vfs::lock. Unlocking is done at once while the name server is away: what is not claimed is
   // not held.
   kj::Promise<Outcome<FileLock>> test(FileLock lock);
+  Task<Outcome<LockBlocker>> blockerOf(FileLock lock);  // as in Vfs
   kj::Promise<void> close(InodeId ino, uint64_t owner);
   // A descriptor of the owner's process has been closed: its POSIX locks on the file go.
   kj::Promise<void> release(FileHandle via);
@@ -60,6 +61,7 @@ class Locks {
   void granted(Holder& holder, Operation& op);
   void askForDelegation(InodeId ino);                // if it is due
   Task<Outcome<FileLock>> findBlocker(FileLock lock);
+  kj::Promise<capnp::Response<schema::Session::TestLockResults>> askBlocker(const FileLock& lock);
   Task<Errno> send(Holder& holder, Operation& op);
   Task<void> undoGrant(kj::Own<Holder> holder, FileLock lock);
   kj::Promise<void> unlockAll(kj::Own<Holder> holder);

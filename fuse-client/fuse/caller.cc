@@ -124,6 +124,13 @@ uint32_t ProcCallerStatus::process(int32_t tid) {
   return process;
 }
 
+std::string ProcCallerStatus::program(int32_t tid) {
+  std::string name;
+  if (auto pid = process(tid))
+    std::getline(std::ifstream("/proc/" + std::to_string(pid) + "/comm"), name);
+  return name;
+}
+
 kj::Maybe<ThreadState> ProcCallerStatus::thread(int32_t tid) {
   std::string text;
   if (tid == 0 || !readStatus(tid, text)) return nullptr;

@@ -26,6 +26,7 @@ class CallerStatus : public Callers {
   // The program is umount(8).
   virtual uint32_t process(int32_t tid) { return static_cast<uint32_t>(tid); }
   // The thread's process id; 0 if it cannot be seen.
+  virtual std::string program(int32_t /*tid*/) { return {}; }  // that process's name, or empty
 };
 
 class ProcCallerStatus final : public CallerStatus {
@@ -41,6 +42,7 @@ class ProcCallerStatus final : public CallerStatus {
   InCall reading(int32_t tid) override;
   InCall seeking(int32_t tid) override;
   uint32_t process(int32_t tid) override;
+  std::string program(int32_t tid) override;
 
  private:
   std::unordered_map<int32_t, uint32_t> processes_;  // by thread; verified at each use

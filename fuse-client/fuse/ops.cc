@@ -31,6 +31,7 @@ void withBytes(fuse_req_t req, const fuse_file_info& fi, InterruptWatch::Kind ki
 template <typename Work>
 void with(fuse_req_t req, Work&& work, InterruptWatch::Kind kind = InterruptWatch::Kind::CALL) {
   auto& ops = opsOf(req);
+  ops.count(*fuse_req_ctx(req), {.operations = 1});
   serve(
       ops.serving(), req, [&](Request& r) { return work(ops, r); }, kind);
 }
@@ -177,7 +178,8 @@ void flush(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
       InterruptWatch::Kind::CLOSE);
 }
 void release(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
-  with(req, [&](FuseOps& o, Request& r) { return o.release(r, fi->fh); });
+  auto& ops = opsOf(req);  // not counted: the kernel names no caller
+  serve(ops.serving(), req, [&](Request& r) { return ops.release(r, fi->fh); });
 }
 void fsync(fuse_req_t req, fuse_ino_t ino, int dataOnly, fuse_file_info* fi) {
   FileHandle handle = fi == nullptr ? 0 : fi->fh;
@@ -189,12 +191,14 @@ void getlk(fuse_req_t req, fuse_ino_t, fuse_file_info* fi, struct flock* lock) {
   with(req, [&](FuseOps& o, Request& r) { return o.getlk(r, fi->fh, wish); });
 }
 void lock(fuse_req_t req, const fuse_file_info& fi, FileLock wish, bool wait) {
+  wish.uid = fuse_req_ctx(req)->uid;
   if (!wait) {
     with(req,
          [&](FuseOps& o, Request& r) { return o.lock(r, fi.fh, wish, false, kj::NEVER_DONE); });
     return;
   }
   auto& ops = opsOf(req);
+  ops.count(*fuse_req_ctx(req), {.operations = 1});
   serveWait(ops.serving(), req, [&](Request& r, kj::Promise<void> interrupted) {
     return ops.lock(r, fi.fh, wish, true, kj::mv(interrupted));
   });

@@ -9,6 +9,7 @@
 #include "common/status/mount.h"
 #include "fuse-client/fuse/directory_places.h"
 #include "fuse-client/fuse/name_listings.h"
+#include "fuse-client/fuse/program_names.h"
 #include "fuse-client/fuse/request.h"
 #include "fuse-client/fuse/request_counts.h"
 #include "fuse-client/vfs/vfs.h"
@@ -95,6 +96,9 @@ class FuseOps {
   void setSelinux(bool mayBeOn) { maySelinuxBeOn_ = mayBeOn; }  // on this machine
   status::Mount statistics();
   // For kStatisticsName.
+  void count(const fuse_ctx& caller, const LoadCounts& counts) {
+    vfs_.countLoad(caller.uid, programs_.of(caller.pid, serving_.timer.now()), counts);
+  }
   Serving& serving() { return serving_; }
   void stop();
   // Drops all work under way: each request is answered with EIO, and so is each that comes later.
@@ -105,6 +109,8 @@ class FuseOps {
   void recordIn(Recorder recorder);  // REQUIRES: there is a probe
 
  private:
+  Task<void> addLockHolders(status::Mount& mount, uint32_t uid);
+  // For the waits of that user; for root, of all. REQUIRES: `mount` is from statistics() just now.
   Task<void> syncForUmount();
   kj::Promise<Outcome<Attr>> getattrOfRoot(int32_t tid);
   // Neither keeps umount(8) waiting for the servers of an idle mount.
@@ -124,6 +130,7 @@ class FuseOps {
 
   Vfs& vfs_;
   CallerStatus& callers_;
+  ProgramNames programs_{callers_};
   InodeProbe* probe_ = nullptr;
   uint32_t maxRead_ = 0;
   bool maySelinuxBeOn_ = true;

@@ -69,6 +69,7 @@ Task<void> FuseOps::read(Request& r, FileHandle handle, uint64_t offset, uint32_
     r.error(data.err());
     co_return;
   }
+  count(r.context(), {.bytesRead = data->size()});
   r.data(*data);
 }
 
@@ -81,6 +82,11 @@ Task<void> FuseOps::write(Request& r, FileHandle handle, uint64_t offset, kj::Ar
   if (!written.ok()) {
     r.error(written.err());
     co_return;
+  }
+  if (how.fromWriteback) {
+    vfs_.countLoad(kUnknownUid, "(mapped pages)", {.bytesWritten = *written});
+  } else {
+    count(r.context(), {.bytesWritten = *written});
   }
   r.written(*written);
 }

@@ -48,8 +48,11 @@ status::Mount FuseOps::statistics() {
 }
 
 Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t room) {
-  if (ino == vfs_.root() && (name == kStatisticsName || name == kStatisticsOldName)) {
-    auto text = toJson(statistics());
+  if (ino == vfs_.root() &&
+      (name == kStatisticsName || name == kStatisticsOldName || name == kLockHoldersName)) {
+    auto mount = statistics();
+    if (name == kLockHoldersName) co_await addLockHolders(mount, r.context().uid);
+    auto text = toJson(mount);
     if (room == 0) {
       r.room(text.size() + kStatisticsGrow);
     } else if (text.size() > room) {

@@ -34,6 +34,13 @@ kj::Promise<Outcome<FileLock>> LockCalls::testLock(FileHandle handle, FileLock l
   return locks_.test(lock);
 }
 
+kj::Promise<Outcome<LockBlocker>> LockCalls::blockerOf(FileHandle handle, FileLock lock) {
+  auto open = openFiles_.resolve(handle);
+  if (!open.ok()) return Outcome<LockBlocker>(open.err());
+  lock.ino = open->file.ino();
+  return locks_.blockerOf(lock);
+}
+
 Task<Errno> LockCalls::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked,
                                    bool wasUndisturbed) {
   // Who has it reads what others wrote under theirs, also through a mapping, of which nobody hears; a recall does not wait for long

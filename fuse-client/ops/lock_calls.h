@@ -22,6 +22,7 @@ class LockCalls {
   kj::Promise<Errno> lock(FileHandle handle, FileLock lock, bool wait,
                           kj::Promise<void> interrupted);
   kj::Promise<Outcome<FileLock>> testLock(FileHandle handle, FileLock lock);
+  kj::Promise<Outcome<LockBlocker>> blockerOf(FileHandle handle, FileLock lock);
 
  private:
   Task<Errno> lockedPages(kj::Own<File> file, kj::Promise<Errno> locked, bool wasUndisturbed);

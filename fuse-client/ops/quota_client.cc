@@ -51,6 +51,26 @@ Task<Outcome<std::vector<DirectoryUsage>>> QuotaClient::listAll(InodeId director
   co_return kj::mv(all);
 }
 
+Task<Outcome<Quotas::ByOwner>> QuotaClient::sumHistory(InodeId directory, Caller caller) {
+  ByOwner sums;
+  std::string cursor;
+  auto make = [&](schema::Session::Client& session) {
+    auto request = session.historyUsageRequest();
+    request.setDirectory(directory.value);
+    toWire(caller, request.initCredentials());
+    request.setCursor(dataOf(cursor));
+    return request;
+  };
+  do {
+    auto piece = co_await soft_(askChecked<schema::Session::HistoryUsageResults>(metadata_, make));
+    if (!piece.ok()) co_return piece.err();
+    for (auto one : piece->getOwners())
+      sums[one.getUid()] = sums[one.getUid()] + fromWire(one.getUsage());
+    cursor = textOf(piece->getNext());
+  } while (!cursor.empty());
+  co_return kj::mv(sums);
+}
+
 kj::Promise<Errno> QuotaClient::set(InodeId directory, Usage limit, Caller caller) {
   if (readOnly_) return Errno::RO_FS;
   auto make = [directory, limit, caller = kj::mv(caller)](schema::Session::Client& session) {

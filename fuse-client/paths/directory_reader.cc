@@ -41,6 +41,7 @@ Task<Outcome<std::vector<TreeEntry>>> DirectoryReader::next(uint32_t entriesMax)
   if (!directory_.isDirectory()) co_return Errno::NOT_DIR;
   auto err = co_await tree_.may(*directory_, kToRead | kToSearch);
   if (err != Errno::OK) co_return err;
+  tree_.countOperation();
   auto& vfs = tree_.vfs();
   std::optional<Caller> viewer;
   if (entries_ == Entries::WITH_SNAPSHOTS && !tree_.hidesHistory() &&

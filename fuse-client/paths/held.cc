@@ -37,11 +37,17 @@ OpenFile::~OpenFile() noexcept {
 }
 
 kj::Promise<Outcome<kj::Array<kj::byte>>> OpenFile::read(uint64_t offset, uint32_t bytes) {
-  return host_.vfs().read(handle_, offset, bytes);
+  return host_.vfs()
+      .read(handle_, offset, bytes)
+      .then([&host = host_, uid = uid_](Outcome<kj::Array<kj::byte>>&& data) {
+        if (data.ok()) host.count(uid, {.bytesRead = data->size()});
+        return kj::mv(data);
+      });
 }
 
 kj::Promise<Errno> OpenFile::write(uint64_t offset, kj::Array<kj::byte> data) {
   auto bytes = data.size();
+  host_.count(uid_, {.bytesWritten = bytes});
   return host_.vfs()
       .write(handle_, offset, kj::mv(data), WriteHow(), nullptr)
       .then([bytes](Outcome<uint32_t>&& written) {

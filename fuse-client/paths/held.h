@@ -17,12 +17,14 @@ class TreeHost final : private kj::TaskSet::ErrorHandler {
   // What all trees on one Vfs share. Owner: that of the Vfs. It goes before the Vfs, and after
   // every other object of this folder.
  public:
-  TreeHost(Env& env, Vfs& vfs) : env_(env), vfs_(vfs), tasks_(*this) {}
+  TreeHost(Env& env, Vfs& vfs, std::string program = "dfs")  // its name in `dfs top`
+      : env_(env), vfs_(vfs), program_(kj::mv(program)), tasks_(*this) {}
   ~TreeHost() noexcept(false) { ending_ = true; }
   KJ_DISALLOW_COPY(TreeHost);
 
   Env& env() { return env_; }
   Vfs& vfs() { return vfs_; }
+  void count(uint32_t uid, const LoadCounts& counts) { vfs_.countLoad(uid, program_, counts); }
 
   template <typename T> kj::Promise<T> toTheEnd(kj::Promise<T> work) {
     // It goes on when the promise is dropped, and its result is dropped then.
@@ -42,6 +44,7 @@ class TreeHost final : private kj::TaskSet::ErrorHandler {
 
   Env& env_;
   Vfs& vfs_;
+  const std::string program_;
   bool ending_ = false;
   kj::TaskSet tasks_;
 };
@@ -85,12 +88,13 @@ kj::Promise<Outcome<HeldInode>> hold(TreeHost& host, kj::Promise<Outcome<Attr>> 
 class OpenFile {
   // A handle that is released when this goes. It outlives its promises.
  public:
-  OpenFile(TreeHost& host, HeldInode inode, FileHandle handle)
-      : host_(host), inode_(kj::mv(inode)), handle_(handle) {}
+  OpenFile(TreeHost& host, HeldInode inode, FileHandle handle, uint32_t uid)
+      : host_(host), inode_(kj::mv(inode)), handle_(handle), uid_(uid) {}
   OpenFile(OpenFile&& other) noexcept
       : host_(other.host_),
         inode_(kj::mv(other.inode_)),
-        handle_(std::exchange(other.handle_, 0)) {}
+        handle_(std::exchange(other.handle_, 0)),
+        uid_(other.uid_) {}
   ~OpenFile() noexcept;
 
   const HeldInode& inode() const { return inode_; }
@@ -107,6 +111,7 @@ class OpenFile {
   TreeHost& host_;
   HeldInode inode_;
   FileHandle handle_;
+  uint32_t uid_;  // of its user
 };
 
 }  // namespace dfs

@@ -11,22 +11,25 @@
 namespace dfs {
 
 Task<Outcome<OpenFile>> Tree::open(HeldInode file, int flags) {
+  countOperation();
   if (!file.isFile()) co_return file.isDirectory() ? Errno::IS_DIR : Errno::INVAL;
   flags &= O_ACCMODE;
   uint32_t want = (flags != O_WRONLY ? kToRead : 0) | (flags != O_RDONLY ? kToWrite : 0);
   auto err = co_await may(*file, want);
   if (err != Errno::OK) co_return err;
-  auto take = [host = host_, file](Outcome<Vfs::Opened>&& opened) -> Outcome<OpenFile> {
+  auto take = [host = host_, file,
+               uid = caller_.uid](Outcome<Vfs::Opened>&& opened) -> Outcome<OpenFile> {
     if (!opened.ok()) return opened.err();
-    return OpenFile(*host, file, opened->handle);
+    return OpenFile(*host, file, opened->handle, uid);
   };
   co_return co_await host_->toTheEnd(vfs().open(file->ino, flags, caller_).then(kj::mv(take)));
 }
 
 kj::Promise<Outcome<OpenFile>> Tree::create(HeldInode directory, std::string name, uint32_t mode) {
-  auto take = [host = host_](Outcome<Vfs::Created>&& made) -> Outcome<OpenFile> {
+  countOperation();
+  auto take = [host = host_, uid = caller_.uid](Outcome<Vfs::Created>&& made) -> Outcome<OpenFile> {
     if (!made.ok()) return made.err();
-    return OpenFile(*host, HeldInode(host->vfs(), made->attr), made->opened.handle);
+    return OpenFile(*host, HeldInode(host->vfs(), made->attr), made->opened.handle, uid);
   };
   int flags = name.empty() ? O_RDWR : O_RDWR | O_CREAT | O_EXCL;
   auto made = vfs().create(directory->ino, kj::mv(name), mode, flags, caller_);
@@ -34,6 +37,7 @@ kj::Promise<Outcome<OpenFile>> Tree::create(HeldInode directory, std::string nam
 }
 
 kj::Promise<Outcome<HeldInode>> Tree::makeDirectory(Spot spot, uint32_t mode) {
+  countOperation();
   if (spot.inode) return Outcome<HeldInode>(Errno::EXIST);
   auto made = vfs().mkdir(spot.directory->ino, spot.name, mode, caller_);
   return hold(host(), made.attach(kj::mv(spot)));
@@ -58,6 +62,7 @@ Precondition::Expected Spot::expected() const {
 }
 
 kj::Promise<Errno> Tree::remove(Spot spot) {
+  countOperation();
   if (spot.name.empty()) return Errno::BUSY;
   if (!spot.inode) return Errno::NO_ENT;
   auto removed = spot.inode->isDirectory()
@@ -67,6 +72,7 @@ kj::Promise<Errno> Tree::remove(Spot spot) {
 }
 
 kj::Promise<Errno> Tree::move(Spot from, Spot to, bool replace) {
+  countOperation();
   if (from.name.empty() || to.name.empty()) return Errno::BUSY;
   auto moved =
       vfs().rename(from.directory->ino, from.name, to.directory->ino, to.name,

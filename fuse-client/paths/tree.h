@@ -60,6 +60,7 @@ class Tree {
   TreeHost& host() const { return *host_; }
   Vfs& vfs() const { return host_->vfs(); }
   const Caller& caller() const { return caller_; }
+  void countOperation() const { host_->count(caller_.uid, {.operations = 1}); }
 
   // --- paths: names with "/" between them, from the root. One that ends in "/" names no file.
   bool hidesHistory() const { return hidesHistory_; }

@@ -346,6 +346,7 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
     uint64_t mine = ++renewalsSent_;
     auto request = client.renewRequest();
     request.setStalledChain(static_cast<uint32_t>(chainWaits_.stalled(sentMs).value));
+    if (auto report = load_.take(sentMs)) toWire(*report, request.initLoad());
     kj::Promise<capnp::Response<schema::Session::RenewResults>> sent = request.send();
     auto answer = co_await withTimeout(env_, kSilenceMs, kj::mv(sent));
     if (number != attachCount_) co_return;

@@ -19,6 +19,7 @@
 #include "common/cluster/view.h"
 #include "fuse-client/remote/chain_waits.h"
 #include "fuse-client/remote/cluster_clock.h"
+#include "fuse-client/remote/load_meter.h"
 #include "fuse-client/remote/predecessors.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/session_listener.h"
@@ -135,6 +136,7 @@ class Session {
   uint64_t lastChangeMs() const { return lastChangeMs_; }  // bootMs; 0: none
 
   // --- statistics
+  LoadMeter& load() { return load_; }  // renewals report it
   void countCall() { ++calls_; }
   uint64_t calls() const { return calls_; }  // without renewals and the view's
   size_t requestsInFlight() const { return window_.underWay(); }
@@ -200,6 +202,7 @@ class Session {
 
   View view_;
   uint64_t sessionView_ = 0;
+  LoadMeter load_{env_.clock.bootMs()};
   uint64_t calls_ = 0;
   uint64_t changes_ = 0;
   uint64_t lastChangeMs_ = 0;

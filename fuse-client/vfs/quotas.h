@@ -5,6 +5,8 @@
 // Whether the user may reach and read `directory` is the caller's to check. All calls: NOT_DIR,
 // STALE; NOT_SUP: the name servers or the metadata format are too old (`dfs upgrade finalize`).
 
+#include <map>
+
 #include "common/base/usage.h"
 #include "fuse-client/vfs/vfs.h"
 
@@ -38,6 +40,11 @@ class Quotas {
   virtual kj::Promise<Outcome<std::vector<DirectoryUsage>>> list(InodeId directory,
                                                                  Caller caller) = 0;
   // The quotas at and below the directory that the user can reach, in no order.
+
+  using ByOwner = std::map<uint32_t, Usage>;  // by uid
+  virtual kj::Promise<Outcome<ByOwner>> history(InodeId directory, Caller caller) = 0;
+  // What the trash and old versions below it take; `inodes` counts entries. Only an administrator
+  // is told of other owners. The name server reads all history of the cluster for it.
 
   virtual kj::Promise<Errno> set(InodeId directory, Usage limit, Caller caller) = 0;
   // Replaces both limits; two zeros remove the quota. A limit may lie below the usage. An older

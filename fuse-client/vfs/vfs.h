@@ -14,6 +14,7 @@
 //   - Errors are Errnos. An exception is a bug or a lost cluster; the edge turns it into IO.
 
 #include "common/base/env.h"
+#include "common/base/load.h"
 #include "common/base/outcome.h"
 #include "common/cluster/leader_link.h"
 #include "common/cluster/view.h"
@@ -28,6 +29,7 @@
 #include <atomic>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace dfs {
@@ -117,6 +119,13 @@ struct FsStat {
   uint64_t bytesPast = 0;  // at most so much of what is used gives way when room is needed
   InodeId quota = {};      // the nearest directory whose quota went into these figures
   uint64_t bytesInQuota = 0;  // what the quotas leave once deleted files are closed
+};
+
+struct LockBlocker {
+  // The holder of a lock, for people.
+  uint32_t uid = kUnknownUid;
+  uint32_t pid = 0;
+  std::string host;  // empty: the name server is too old to tell
 };
 
 struct ReadHow {
@@ -375,6 +384,10 @@ class Vfs {
   // promise gives the lock up, if it was not there before.
   virtual kj::Promise<Outcome<FileLock>> testLock(FileHandle handle, FileLock lock) = 0;
   // F_GETLK: what is in the way, or a lock of kind NONE.
+  virtual kj::Promise<Outcome<LockBlocker>> blockerOf(FileHandle /*handle*/, FileLock /*lock*/) {
+    return Outcome<LockBlocker>(Errno::NO_ENT);
+  }
+  // Whose lock a call that waits for this one is blocked by. NO_ENT: nobody's.
 
   // --- space and ranges of files
   virtual kj::Promise<Errno> fallocate(FileHandle handle, SpaceChange change, uint64_t offset,
@@ -435,6 +448,8 @@ class Vfs {
   // A clean unmount: all is synced and published, the session is ended. Throws if data could not be
   // saved.
   virtual StateTransfer& transfer() { KJ_FAIL_REQUIRE("this file system cannot be remounted"); }
+  virtual void countLoad(uint32_t /*uid*/, std::string_view /*program*/, const LoadCounts&) {}
+  // For `dfs top`. Only the users of a Vfs know on whose behalf they call it.
   virtual std::string describe() = 0;
   // JSON: what it waits for and has asked others so far, for `dfs stats`.
 };

@@ -45,13 +45,7 @@ Task<Errno> Privileges::dropSetId(LeasedFile& leased, const Requester& requester
     caller.capabilities = rights.capabilities;
   }
   if (caller.has(Capability::FSETID)) co_return Errno::OK;
-  auto applied = co_await mutations_.apply([ino, caller](schema::Command::Builder command) {
-    toWire(caller, command.initCredentials());
-    auto set = command.getDo().initSetattr();
-    set.setIno(ino.value);
-    set.setOpenForWrite(true);
-    set.setKillSetId(true);
-  });
+  auto applied = co_await sendDropSetId(ino, caller);
   if (applied.err != Errno::OK) co_return applied.err;
   if (!leased.valid()) co_return Errno::IO;
   auto before = leased.file().ownership().mode;
@@ -61,6 +55,28 @@ Task<Errno> Privileges::dropSetId(LeasedFile& leased, const Requester& requester
   kernel_.names().drop(ino);
   co_await kernel_.names().over();
   co_return leased.valid() ? Errno::OK : Errno::IO;
+}
+
+Task<Errno> Privileges::dropSetIdUnleased(InodeId ino, uint32_t uid) {
+  Caller outsider{uid, kUnknownUid, {}};  // a member of the file's group might keep its bit
+  auto applied = co_await sendDropSetId(ino, outsider);
+  if (applied.err != Errno::OK) co_return applied.err;
+  kernel_.names().drop(ino);
+  co_await kernel_.names().over();
+  KJ_IF_MAYBE(response, applied.response) {
+    if ((response->getAttr().getMode() & kSetIdBits) != 0) co_return Errno::PERM;
+  }
+  co_return Errno::OK;
+}
+
+kj::Promise<Applied> Privileges::sendDropSetId(InodeId ino, const Caller& caller) {
+  return mutations_.apply([ino, caller](schema::Command::Builder command) {
+    toWire(caller, command.initCredentials());
+    auto set = command.getDo().initSetattr();
+    set.setIno(ino.value);
+    set.setOpenForWrite(true);
+    set.setKillSetId(true);
+  });
 }
 
 }  // namespace dfs

@@ -29,8 +29,12 @@ class Privileges {
   Task<Errno> dropCapability(LeasedFile& leased);                    // also for root
   Task<Errno> dropSetId(LeasedFile& leased, const Requester& requester);
   // REQUIRES: mustDropSetId()
+  Task<Errno> dropSetIdUnleased(InodeId ino, uint32_t uid);
+  // Both bits, so that a restricted client can get the lease (A18). PERM: one is left.
 
  private:
+  kj::Promise<Applied> sendDropSetId(InodeId ino, const Caller& caller);
+
   KernelCache& kernel_;
   Mutations& mutations_;
   Xattrs& xattrs_;

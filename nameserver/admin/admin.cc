@@ -43,6 +43,7 @@ class Admin::Server final : public schema::Admin::Server {
   DFS_FORWARD(paths, Paths)
   DFS_FORWARD(settle, Settle)
   DFS_FORWARD(locks, Locks)
+  DFS_FORWARD(load, Load)
   DFS_FORWARD(giveUpDisk, GiveUpDisk)
   DFS_FORWARD(order, Order)
   DFS_FORWARD(discard, Discard)
@@ -254,6 +255,11 @@ Task<void> Admin::settle(Ctx<schema::Admin::SettleParams, schema::Admin::SettleR
   context.getResults().setErr(Errno::OK);
 }
 
+Task<void> Admin::load(Ctx<schema::Admin::LoadParams, schema::Admin::LoadResults> context) {
+  co_await replicator_.confirm();
+  context.getResults().setJson(toJson(sessions_.reports().load()).c_str());
+}
+
 Task<void> Admin::locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResults> context) {
   auto params = context.getParams();
   co_await sessions_.whenServing();
@@ -278,6 +284,7 @@ Task<void> Admin::locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResu
     list[i].setHost(host.c_str());
     list[i].setMount(mount.c_str());
     list[i].setPid(lock.pid);
+    list[i].setUid(lock.uid);
     list[i].setFlock(lock.space == schema::FileLock::Space::FLOCK);
     list[i].setWrite(lock.kind == schema::FileLock::Kind::WRITE);
     list[i].setStart(lock.span.start);

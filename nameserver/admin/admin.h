@@ -67,6 +67,7 @@ class Admin {
   Task<void> paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResults> context);
   Task<void> settle(Ctx<schema::Admin::SettleParams, schema::Admin::SettleResults> context);
   Task<void> locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResults> context);
+  Task<void> load(Ctx<schema::Admin::LoadParams, schema::Admin::LoadResults> context);
   Task<void> giveUpDisk(
       Ctx<schema::Admin::GiveUpDiskParams, schema::Admin::GiveUpDiskResults> context);
   Task<void> order(Ctx<schema::Admin::OrderParams, schema::Admin::OrderResults> context);

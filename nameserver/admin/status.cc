@@ -6,6 +6,7 @@
 #include "nameserver/admin/admin.h"
 #include "nameserver/admin/damage_status.h"
 #include "nameserver/admin/store_list.h"
+#include "nameserver/admin/usage_metrics.h"
 #include "nameserver/cluster/pool.h"
 #include "nameserver/meta/past_queries.h"
 
@@ -205,6 +206,7 @@ std::vector<status::Session> describeSessions(Sessions& sessions) {
                    .locks = s.locks});
     if (!s.programVersion.empty()) all.back().version = s.programVersion;
     if (s.recoveries != 0) all.back().recoveries = s.recoveries;
+    all.back().calls = s.calls;
   }
   return all;
 }
@@ -316,7 +318,9 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
           .stores = kj::mv(stores),
           .chains = countChains(view, queries_),
           .view = view.version,
-          .space = {.bytes = space.bytes, .bytesFree = space.bytesFree},
+          .space = {.bytes = space.bytes,
+                    .bytesFree = space.bytesFree,
+                    .bytesReclaimable = sessions_.bytesReclaimable()},
           .sessions = describeSessions(sessions_),
           .counts = status::Counts{.inodes = counts.inodes,
                                    .orphans = counts.orphans,
@@ -370,6 +374,8 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_lost_blocks", "Blocks with no replica that matches its checksums", lost);
   gauge("dfs_nameserver_space_bytes", "Capacity for file data", space.bytes);
   gauge("dfs_nameserver_space_free_bytes", "Free space for file data", space.bytesFree);
+  gauge("dfs_nameserver_space_reclaimable_bytes", "Used space that history would give up",
+        sessions_.bytesReclaimable());
   auto sessions = sessions_.reports().status();
   uint64_t recoveries = 0;
   for (auto& session : sessions) recoveries += session.recoveries;
@@ -412,6 +418,8 @@ std::string Admin::metrics() {
   upkeepMetrics(out, backup, blocks_.scanner.counters());
   latencyMetrics(out, cluster_);
   offsiteMetrics(out, sessions_.offsiteSummary());
+  addQuotaMetrics(sessions_, out);
+  addLoadMetrics(sessions_.loadTotals(), out);
   out.counter("dfs_nameserver_calls_total", "Calls from clients", c.calls);
   out.counter("dfs_nameserver_commands_total", "Commands from clients", c.commands);
   out.counter("dfs_nameserver_grants_total", "Exclusive leases granted", c.grants);

@@ -15,9 +15,32 @@ std::vector<SessionStatus> SessionReports::status() {
     all.push_back({id, live.host, live.what, now() - live.heardMs, live.callback != nullptr,
                    live.reclaimed->isOpen(), live.ending, leases_.heldCount(id), pins_.countOf(id),
                    locks_.table().locksOf(id), live.machine, live.address, live.programVersion,
-                   live.recoveries});
+                   live.recoveries, live.load.calls()});
   }
   return all;
+}
+
+status::ClusterLoad SessionReports::load() {
+  constexpr size_t kClientsMax = 128;    // with all their rows they fit in a frame
+  constexpr size_t kPerMachineMax = 32;  // so that one cannot crowd out the others
+  std::multimap<double, dfs::status::ClientRates, std::greater<>> byWeight;
+  for (auto& [id, live] : sessions_.all()) {
+    auto rates = live.load.rates(now());
+    rates.machine = live.machineName;
+    rates.what = live.what;
+    double weight = rates.calls;
+    for (auto& one : rates.programs)
+      weight += one.operations + (one.bytesRead + one.bytesWritten) / kBytesPerOperation;
+    if (weight > 0 || !rates.counts) byWeight.emplace(weight, kj::mv(rates));
+  }
+  dfs::status::ClusterLoad load;
+  std::map<std::string, size_t> perMachine;
+  for (auto& [weight, rates] : byWeight) {
+    if (load.clients.size() < kClientsMax && perMachine[rates.machine]++ < kPerMachineMax)
+      load.clients.push_back(kj::mv(rates));
+  }
+  load.omitted = byWeight.size() - load.clients.size();
+  return load;
 }
 
 std::vector<RecallReport> SessionReports::recalls() {

@@ -23,6 +23,7 @@ struct SessionStatus {
   std::string address;
   std::string programVersion = {};
   uint32_t recoveries = 0;
+  uint64_t calls = 0;
 };
 
 struct LockReport {
@@ -54,6 +55,7 @@ class SessionReports {
   KJ_DISALLOW_COPY(SessionReports);
 
   std::vector<SessionStatus> status();
+  dfs::status::ClusterLoad load();
   std::vector<RecallReport> recalls();                            // a hundred at most
   std::vector<LockReport> locks(InodeId above, size_t locksMax);  // as LockTable::list
   void addHealth(std::vector<HealthSentence>& all);

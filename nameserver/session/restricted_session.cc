@@ -1,5 +1,6 @@
 #include "nameserver/session/restricted_session.h"
 
+#include "common/base/load.h"
 #include "nameserver/session/commands/needs.h"
 
 #include <functional>
@@ -61,6 +62,8 @@ class RestrictedSession final : public schema::Session::Server {
   kj::Promise<void> renew(RenewContext context) override {
     auto request = inner_.renewRequest();
     request.setStalledChain(context.getParams().getStalledChain());
+    if (context.getParams().hasLoad())
+      toWire(fromWire(context.getParams().getLoad()), request.initLoad());
     return pass(context, kj::mv(request));
   }
   kj::Promise<void> granted(GrantedContext context) override {
@@ -399,6 +402,18 @@ class RestrictedSession final : public schema::Session::Server {
   kj::Promise<void> quotas(QuotasContext context) override {
     return listBelow(context, inner_.quotasRequest());
   }
+  kj::Promise<void> historyUsage(HistoryUsageContext context) override {
+    auto params = context.getParams();
+    InodeId directory(params.getDirectory());
+    auto request = inner_.historyUsageRequest();
+    request.setDirectory(directory.value);
+    request.setCursor(params.getCursor());
+    request.setCredentials(params.getCredentials());
+    confinement_().rewrite(request.getCredentials());
+    return query(context, kj::mv(request),
+                 [directory](Confinement& c) { return c.list(directory); });
+  }
+
   kj::Promise<void> setQuota(SetQuotaContext context) override { return forbid(context); }
   kj::Promise<void> offsite(OffsiteContext context) override { return forbid(context); }
   kj::Promise<void> changeOffsite(ChangeOffsiteContext context) override { return forbid(context); }

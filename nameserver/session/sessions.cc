@@ -38,6 +38,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
     : clock_(env.clock),
       replicator_(replicator),
       self_(kj::refcounted<WeakRef>()),
+      audit_(clock_, queries),
       stamper_(clock_),
       table_(env, queries, replicator, cluster, stamper_, tasks_),
       grace_(clock_, queries, cluster, table_),
@@ -235,6 +236,7 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE_CONFIRMED(quotas, Quotas, quotas_)
   DFS_ROUTE_CONFIRMED(setQuota, SetQuota, quotas_)
   DFS_ROUTE_CONFIRMED(reserve, Reserve, quotas_)
+  DFS_ROUTE_CONFIRMED(historyUsage, HistoryUsage, quotas_)
   DFS_ROUTE_CONFIRMED(snapshots, Snapshots, snapshots_)
   DFS_ROUTE_CONFIRMED(changeSnapshots, ChangeSnapshots, snapshots_)
   DFS_ROUTE_CONFIRMED(diff, Diff, snapshots_)
@@ -257,13 +259,32 @@ class Sessions::SessionRouter final : public schema::Session::Server {
     auto kind = CallKind::ORDINARY;
     if (std::is_same_v<Context, RenewContext>) kind = CallKind::RENEWAL;
     if (std::is_same_v<Context, LockContext>) kind = CallKind::LOCK;
+    auto params = context.getParams();
     auto results = context.getResults();
-    return replyWith(results, run(kind, [&]() -> kj::Promise<Errno> {
-                       return handle(context.getParams(), results);
-                     }));
+    auto audited = [&](LiveSession& session) {
+      count(session, params);
+      return owner_->get().audit_.around(session, params, results, [&]() -> kj::Promise<Errno> {
+        return handle(params, results);
+      });
+    };
+    return replyWith(results, run(kind, audited));
   }
 
-  kj::Promise<Errno> run(CallKind kind, kj::FunctionParam<kj::Promise<Errno>()> handle) {
+  template <typename Params> void count(LiveSession& session, Params params) {
+    auto& owner = owner_->get();
+    if constexpr (std::is_same_v<Params, schema::Session::RenewParams::Reader>) {
+      std::optional<LoadReport> report;
+      if (params.hasLoad()) report = fromWire(params.getLoad());
+      if (report) owner.loadTotals_.add(session.machineName, *report);
+      session.load.renewed(session.heardMs, kj::mv(report));
+    } else {
+      session.load.called();
+      owner.loadTotals_.called(session.machineName);
+    }
+  }
+
+  kj::Promise<Errno> run(CallKind kind,
+                         kj::FunctionParam<kj::Promise<Errno>(LiveSession&)> handle) {
     auto& owner = owner_->get();
     if (owner.table_.find(caller_.session) == nullptr) return Errno::STALE;
     auto& session = owner.table_.current(caller_);
@@ -274,7 +295,7 @@ class Sessions::SessionRouter final : public schema::Session::Server {
     if (inFlight >= (isLock ? kLockCallsPerSessionMax : kCallsPerSessionMax))
       return Errno::OVERLOADED;
     if (kind == CallKind::RENEWAL) owner.table_.extendCacheRight(session.id, kMemoryPeriodMs);
-    auto handled = handle();
+    auto handled = handle(session);
     if (kind != CallKind::RENEWAL)
       handled = afterHoldersCommitted(kj::mv(handled), owner.holders_, session.id);
     inFlight += 1;  // a session's calls are cancelled before it leaves the table

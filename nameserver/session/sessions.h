@@ -7,6 +7,7 @@
 
 #include "nameserver/session/calls/block_maps.h"
 #include "nameserver/session/calls/client_recovery.h"
+#include "nameserver/session/calls/command_audit.h"
 #include "nameserver/session/calls/history_service.h"
 #include "nameserver/session/calls/metadata_reads.h"
 #include "nameserver/session/calls/session_lifecycle.h"
@@ -60,7 +61,10 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   Counters counters();
   SessionReports& reports() { return reports_; }
   std::vector<HealthSentence> health();
+  const LoadTotals& loadTotals() const { return loadTotals_; }
+  uint64_t bytesReclaimable() { return freeSpace_.bytesReclaimable(); }
   QuotaSummary quotaSummary() { return quotas_.summary(); }
+  std::vector<QuotaReport> fullestQuotas(size_t max) { return quotas_.fullest(max); }
   SnapshotSummary snapshotSummary() { return snapshots_.summary(); }
   OffsiteSummary offsiteSummary() { return offsite_.summary(); }
   std::vector<MirroredDirectory> mirrored() { return offsite_.mirrored(); }
@@ -79,6 +83,8 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   Replicator& replicator_;
   kj::Own<WeakRef> self_;
   uint64_t callCount_ = 0;
+  LoadTotals loadTotals_;
+  CommandAudit audit_;
 
   // Each uses only those above it.
   Stamper stamper_;

@@ -126,7 +126,8 @@ leader; without a leader the exit code is 6.
 
 Takes this machine out of its cluster: unmounts, waits until its data has moved to other stores, and removes its stores, name server and
 key. Units and lines of _/etc/fstab_ are disabled, settings are renamed to _FILE.removed_, and data directories stay. Repeat it after an
-interruption. It exits with 8 rather than lose a last replica or the quorum.
+interruption. It first checks that no mount is in use, except one that has another inside it.
+It exits with 8 rather than lose a last replica or the quorum.
 
 *-y*, *--yes*
 	Proceed; without this only the plan is shown.
@@ -419,6 +420,22 @@ place since are also listed (exit code 3).
 *--to* _DIR_
 	Output directory; it must be empty or not exist.
 
+# DFS TOP [PATH]
+
+Shows operations and bytes per second by machine, user and program, the busiest first, for mounts and gateways. On a terminal it refreshes
+every second; otherwise it prints one report. Operations are all requests but reads and writes; what the kernel answers from its caches is
+not counted. Older clients, which do not count, are named with their calls to the name server. In a secure cluster it needs root on an
+unrestricted machine; in an open one, other users see their own programs.
+
+*--by* _program_|_user_|_machine_
+	What to sum by. By machine, the calls that reach the name server are shown too.
+
+*-n*, *--count* _N_
+	Print _N_ reports, one a second.
+
+*--json*
+	Print each report as one line of JSON: rows, uncounted (older clients) and omittedClients (beyond the 128 busiest, or 32 of a machine).
+
 # DFS STATS PATH
 
 Shows the I/O statistics of the mount that contains _PATH_, every second: kernel requests, cache hits, calls to the name server and
@@ -449,15 +466,16 @@ With history enabled they may stay in the trash for a while. _DIR_ need not be i
 
 Explains what blocked calls in a mount are waiting for: an unresponsive server, another machine whose lease on the file is being
 recalled, or a lock. It covers the calls of a process, or the calls on a path, on anything below it and on the directories leading
-to it. While the name server is unreachable, all calls of the mount are shown.
+to it. While the name server is unreachable, all calls of the mount are shown. Users, and root on a restricted machine, are told
+who holds the locks that they wait for themselves.
 
 *--json*
 	Print JSON.
 
 # DFS LOCKS [PATH]
 
-Lists the *flock*(2) and *fcntl*(2) locks that programs hold or wait for: call, kind, range, process, start time, host and mount,
-and path. Given a file, it shows the locks on that file; given a directory or no path, all locks in the cluster. With *--root*
+Lists the *flock*(2) and *fcntl*(2) locks that programs hold or wait for: call, kind, range, process, start time, user, host and
+mount, and path. Given a file, it shows the locks on that file; given a directory or no path, all locks in the cluster. With *--root*
 or *--nameserver* the path is relative to the cluster's root. After a restart of the name server, times count from the restart.
 
 *--json*
@@ -483,8 +501,9 @@ _.dfs-part_ in the same directory, and is removed if the command fails or is int
 	Copy a directory's contents recursively. Anything other than files, directories and symbolic links is skipped and reported.
 
 *-p*, *--preserve*
-	Preserve modes and times, except for set-id bits of another owner and permissions that an ACL denies. A file that is replaced keeps
-	its owner and group; unless you own it or are root, it also keeps its mode and ACL.
+	Preserve modes, times, extended attributes and hard links, owner and group where permitted, and with the group its ACLs. Set-id bits
+	of another owner or group are dropped. A file that is replaced, and a directory that exists already, only get mode and times, less the
+	permissions that the source's ACL denies. Unless you own such a file or are root, it also keeps its mode and ACL.
 
 *--resume*
 	Keep partial copies if the command is interrupted, and resume them on the next run if the source has not changed; the end of the
@@ -502,7 +521,7 @@ over; it fails after four tries, or if a part has already gone to standard outpu
 of the one it replaces, the finished download is copied into that file in place; this last step is not atomic.
 
 *-r*, *--recursive*; *-p*, *--preserve*; *--resume*; *-q*, *--quiet*
-	As with *dfs put*.
+	As with *dfs put*, but *-p* preserves only modes and times, as for a file that is replaced.
 
 *--at* _TIME_
 	Copy the state at this time (see *HISTORY*).
@@ -683,7 +702,7 @@ a version.
 Shows the retention rule for a directory and everything below it. With options, the directory's owner sets the rule.
 
 *--days* _N_
-	Retention in days, at most 3660. 0 keeps nothing.
+	Retention in days, like 30 or 30d, at most 3660. 0 keeps nothing.
 
 *--min-age* _DURATION_
 	Keep versions that existed for less than _DURATION_ only for the grace period, an hour. 0s keeps everything, including temporary
@@ -707,8 +726,15 @@ Where it has none (below .snap, or while it is still counting), the command says
 *-d*, *--depth* _N_
 	Also show subdirectories, down to _N_ levels.
 
+*--by-user*
+	Sum by owner, the largest first. This walks the tree.
+
+*--history*
+	Sum the trash and old versions below the directory instead, by owner. Only an administrator sees those of other users. The time
+	grows with the history of the whole cluster.
+
 *--json*
-	Print JSON: path, bytes, inodes.
+	Print JSON: path, bytes, inodes (with *--history*: entries), and by owner uid and user.
 
 # DFS QUOTA
 
@@ -716,16 +742,16 @@ A quota limits what *dfs du* counts in a directory tree. Calls that would exceed
 cannot cross the border of one. Only an _administrator_ changes them: root or the owner of the cluster's root directory, on an
 unrestricted machine.
 
-*dfs quota set* _DIR_ [_SIZE_] [*--inodes* _N_]
+*dfs quota set* _DIR_... [_SIZE_] [*--inodes* _N_]
 	Sets limits. An omitted limit is kept, and *none* removes one. _SIZE_ is bytes, or like 10G, 10 GiB or 1.5t (powers of 1024) or
-	500MB (powers of 1000). A limit may be below the current usage.
+	500MB (powers of 1000); with several directories it needs a unit. _N_ is like 500000 or 500k. A limit may be below the current usage.
 
 *dfs quota get* [_DIR_...]
 	Shows the directory's usage and limits, then each enclosing quota, nearest first.
 	A byte limit also limits metadata, such as names and extended attributes; that is shown once half is used, and always with *--json*.
 
 *dfs quota ls* [_DIR_...]
-	Lists the quotas at and below the directory. Usage may lack the writes of the last five seconds.
+	Lists the quotas at and below the directory, on directories that you can list. Usage may lack the writes of the last five seconds.
 
 *dfs quota rm* _DIR_...
 	Removes both limits. The exit code is 4 if there were none.

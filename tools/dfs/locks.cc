@@ -6,6 +6,7 @@
 #include "common/text/table_text.h"
 #include "common/text/time_text.h"
 #include "tools/dfs/verb.h"
+#include "tools/files/report.h"
 
 #include <kj/debug.h>
 #include <sys/stat.h>
@@ -28,6 +29,7 @@ struct ListedLock {
   std::optional<uint64_t> end;  // none: to the end of the file, however far
   bool waiting;
   std::string since;
+  std::optional<uint32_t> uid;  // none: its mount or the name server is too old to tell
 };
 
 std::string rangeText(const ListedLock& lock) {
@@ -46,11 +48,13 @@ ListedLock listedLock(schema::Admin::Lock::Reader lock, const std::string& path)
           .start = lock.getStart(),
           .end = lock.getEnd() < kLockEnd ? std::optional(lock.getEnd()) : std::nullopt,
           .waiting = lock.getWaiting(),
-          .since = isoTime(static_cast<int64_t>(lock.getSinceMs() / 1000))};
+          .since = isoTime(static_cast<int64_t>(lock.getSinceMs() / 1000)),
+          .uid = lock.getUid() == kUnknownUid ? std::nullopt : std::optional(lock.getUid())};
 }
 
 OrderedJson locksJson(const std::vector<ListedLock>& locks) {
   auto list = OrderedJson::array();
+  OwnerNames owners;
   for (auto& lock : locks) {
     list.push_back({{"ino", lock.ino},
                     {"path", lock.path},
@@ -62,7 +66,9 @@ OrderedJson locksJson(const std::vector<ListedLock>& locks) {
                     {"start", lock.start},
                     {"end", lock.end ? OrderedJson(*lock.end) : OrderedJson()},
                     {"waiting", lock.waiting},
-                    {"since", lock.since}});
+                    {"since", lock.since},
+                    {"uid", lock.uid ? OrderedJson(*lock.uid) : OrderedJson()},
+                    {"user", lock.uid ? OrderedJson(owners.user(*lock.uid)) : OrderedJson()}});
   }
   return list;
 }
@@ -91,13 +97,16 @@ void printLocks(const std::vector<ListedLock>& locks) {
     std::cout << "no file is locked\n";
     return;
   }
-  std::vector<Cells> rows{{"CALL", "KIND", "STATE", "RANGE", "PID", "SINCE", "MOUNT", "PATH"}};
+  std::vector<Cells> rows{
+      {"CALL", "KIND", "STATE", "RANGE", "PID", "SINCE", "USER", "MOUNT", "PATH"}};
+  OwnerNames owners;
   for (auto& lock : locks) {
     auto path = lock.path;
     auto place = lock.host + ":" + lock.mount;
     if (path.empty()) path = "(removed, inode " + std::to_string(lock.ino) + ")";
     rows.push_back({lock.call, lock.kind, lock.waiting ? "waits" : "held", rangeText(lock),
-                    std::to_string(lock.pid), lock.since, place, path});
+                    std::to_string(lock.pid), lock.since, lock.uid ? owners.user(*lock.uid) : "",
+                    place, path});
   }
   std::cout << tableText(kj::mv(rows));
 }

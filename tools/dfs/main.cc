@@ -42,7 +42,7 @@ void groupVerbs(CLI::App& app) {
   group("Setup commands", {"init", "join", "leave", "config"});
   group("Security commands", {"invite", "machine", "security"});
   group("Status and diagnosis commands",
-        {"status", "health", "where", "stats", "why", "locks", "bench", "version"});
+        {"status", "health", "where", "top", "stats", "why", "locks", "bench", "version"});
   group("Administration commands",
         {"fsck", "give-up-disk", "node", "group", "upgrade", "replicas", "scrub"});
   group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir"});
@@ -113,6 +113,7 @@ int run(int argc, char** argv) {
   addMirror(tool);
   addSync(tool);
   addStats(tool);
+  addTop(tool);
   addBench(tool);
   addWhy(tool);
   addLocks(tool);

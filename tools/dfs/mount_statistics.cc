@@ -12,12 +12,13 @@
 
 namespace dfs {
 
-MountStatistics::MountStatistics(std::string mountpoint)
-    : mountpoint_(std::move(mountpoint)), asking_([this]() {
+MountStatistics::MountStatistics(std::string mountpoint, const char* name)
+    : mountpoint_(std::move(mountpoint)), asking_([this, name]() {
         // The text, or in its place the errno.
         std::string text(64 << 10, 0);
-        auto bytes = getxattr(mountpoint_.c_str(), kStatisticsName, text.data(), text.size());
-        if (bytes < 0 && errno == ENODATA) bytes = getxattr(mountpoint_.c_str(), kStatisticsOldName, text.data(), text.size());
+        auto bytes = getxattr(mountpoint_.c_str(), name, text.data(), text.size());
+        if (bytes < 0 && errno == ENODATA)
+          bytes = getxattr(mountpoint_.c_str(), kStatisticsOldName, text.data(), text.size());
         return bytes < 0 ? std::to_string(errno) : text.substr(0, static_cast<size_t>(bytes));
       }) {}
 

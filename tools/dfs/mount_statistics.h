@@ -3,6 +3,7 @@
 //
 // Thread: main's.
 
+#include "common/host/mounts.h"
 #include "tools/dfs/aside.h"
 
 #include <string>
@@ -11,7 +12,8 @@ namespace dfs {
 
 class MountStatistics {
  public:
-  explicit MountStatistics(std::string mountpoint);  // asks
+  explicit MountStatistics(std::string mountpoint, const char* name = kStatisticsName);
+  // Asks. For kLockHoldersName, the mount does ask the name server.
   kj::Maybe<std::string> within(uint64_t ms);
   // JSON; null: it has not answered yet. Throws with a sentence if it has none.
   [[noreturn]] void failSilent();

@@ -4,6 +4,7 @@
 #include "common/text/size_parser.h"
 #include "tools/dfs/file_verb.h"
 
+#include <algorithm>
 #include <memory>
 
 namespace dfs {
@@ -13,11 +14,40 @@ struct LimitWords {
   std::string size, unit, inodes;
 };
 
+void takeSize(std::vector<std::string>& words, LimitWords& into) {
+  // DIR... [SIZE [UNIT]]. With --inodes, a last word that begins like no size is a directory.
+  auto beginsLikeSize = [](const std::string& word) {
+    return word == "none" || (word.find_first_of("0123456789.-") == 0 &&
+                              word.find('/') == std::string::npos && word != "." && word != "..");
+  };
+  auto isLetter = [](unsigned char c) { return isalpha(c) != 0; };
+  if (std::ranges::count(words, "") != 0) failCommand(kExitUsage, "an argument is empty");
+  if (words.size() > 2 && beginsLikeSize(words[words.size() - 2]) &&
+      parseSize("1 " + words.back()).ok() && std::ranges::all_of(words.back(), isLetter)) {
+    into.unit = words.back();
+    words.pop_back();
+  }
+  if (words.size() < 2 || (!into.inodes.empty() && !beginsLikeSize(words.back()))) return;
+  into.size = words.back();
+  words.pop_back();
+  // After `*`, it may be a directory that is named like a year.
+  if (words.size() > 1 && std::ranges::none_of(into.size + into.unit, isLetter))
+    failCommand(kExitUsage, "with several directories the size needs a unit, like 10G or 4096B");
+}
+
+uint64_t countCalled(const std::string& word) {
+  // Unlike sizes, 500k is 500,000.
+  bool hasUnit = word.find_first_of("kKmMgG") == word.size() - 1;
+  auto count = parseSize(hasUnit ? word + "B" : word);
+  if (count.err() == Errno::RANGE) failCommand(kExitUsage, word + " is too large for a limit");
+  if (!count.ok() || (!hasUnit && word.find_first_not_of("0123456789") != std::string::npos))
+    failCommand(kExitUsage, word + " is not a valid number of inodes; use one like 100000 or 500k");
+  return *count;
+}
+
 uint64_t limitCalled(const std::string& word, bool isCount) {
   if (word == "none") return 0;
-  if (isCount && word.find_first_not_of("0123456789") != std::string::npos)
-    failCommand(kExitUsage, word + " is not a valid number of inodes; use one like 100000");
-  auto limit = parseSize(word);
+  auto limit = isCount ? Outcome<uint64_t>(countCalled(word)) : parseSize(word);
   if (limit.err() == Errno::RANGE) failCommand(kExitUsage, word + " is too large for a limit");
   if (!limit.ok())
     failCommand(kExitUsage, word + " is not a valid size; use one like 10G, 1.5 TiB or 500MB");
@@ -40,8 +70,12 @@ void addDiskUsage(Tool& tool) {
               showUsage, Effect::READS, "dfs du --depth 1 /mnt/dfs/home");
   du.operands("Directories or files");
   du.flag("-b,--bytes", du.exactBytes, "Show sizes in bytes");
-  du.line->add_option("-d,--depth", du.depth, "Also show subdirectories, down to this level")
-      ->check(CLI::Range(0U, kTreeDepthMax));
+  auto depth =
+      du.line->add_option("-d,--depth", du.depth, "Also show subdirectories, down to this level");
+  depth->check(CLI::Range(0U, kTreeDepthMax));
+  du.line->add_flag("--by-user", du.byUser, "Sum by owner; this walks the tree")->excludes(depth);
+  du.line->add_flag("--history", du.ofHistory, "Sum the trash and old versions instead, by owner")
+      ->excludes(depth);
   du.offerJson();
 }
 
@@ -56,12 +90,14 @@ void addQuota(Tool& tool) {
       addVerb(tool, quota->add_subcommand("set", "Set limits; an omitted one is kept"), setQuota,
               Effect::CHANGES, "dfs quota set /mnt/dfs/home/ann 10G --inodes 500000");
   auto words = std::make_shared<LimitWords>();
-  set.oneDirectory();
-  set.option("size", words->size, "SIZE",
-             "Like 10G or 1.5TiB (powers of 1024), 500MB (of 1000), or none");
-  set.option("unit", words->unit, "UNIT", "The size's unit, if it is a separate word");
-  set.option("--inodes", words->inodes, "N", "Number of files and directories, or none");
-  set.prepare = [&set, words]() { readLimits(*words, set); };
+  set.operands(
+         "Directories, then a size like 10G or 1.5TiB (powers of 1024), 500MB (of 1000), or none")
+      ->required();
+  set.option("--inodes", words->inodes, "N", "Number of files and directories, like 500k, or none");
+  set.prepare = [&set, words]() {
+    takeSize(set.paths, *words);
+    readLimits(*words, set);
+  };
 
   auto& get =
       addVerb(tool, quota->add_subcommand("get", "Show the quotas that apply to a directory"),

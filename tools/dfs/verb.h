@@ -55,6 +55,7 @@ void addSnapshotRun(Tool& tool, CLI::App& snapshot);
 void addMirror(Tool& tool);
 void addSync(Tool& tool);
 void addStats(Tool& tool);
+void addTop(Tool& tool);
 void addBench(Tool& tool);
 void addWhy(Tool& tool);
 void addLocks(Tool& tool);

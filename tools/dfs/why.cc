@@ -13,6 +13,7 @@
 #include "common/text/sentence.h"
 #include "tools/dfs/mount_statistics.h"
 #include "tools/dfs/verb.h"
+#include "tools/files/report.h"
 #include "tools/status/store_text.h"
 
 #include <kj/debug.h>
@@ -53,6 +54,43 @@ Program programOf(int32_t thread) {
   return program;
 }
 
+std::string lockHolderText(uint32_t uid, const std::string& place, uint32_t pid) {
+  auto user = uid == kUnknownUid ? "" : OwnerNames().user(uid) + " on ";
+  return user + place + ", process " + std::to_string(pid);
+}
+
+class OwnLockWaits {
+  // For those who may not ask the name server: the mount does, about their own calls.
+ public:
+  explicit OwnLockWaits(std::string mountpoint) : mountpoint_(kj::mv(mountpoint)) {}
+
+  std::string reasonOf(const status::PendingRequest& call) {
+    if (!waiting_) waiting_ = ask();
+    for (auto& one : *waiting_) {
+      auto& holder = one.lockHolder;
+      if (one.thread != call.thread || one.inode != call.inode || !holder || holder->host.empty())
+        continue;
+      return "the lock of " +
+             lockHolderText(holder->uid.value_or(kUnknownUid), holder->host, holder->pid);
+    }
+    return "the lock of another program; `dfs locks` as root on a server names it";
+  }
+
+ private:
+  std::vector<status::PendingRequest> ask() {
+    std::vector<status::PendingRequest> all;
+    (void)kj::runCatchingExceptions([&]() {  // an older mount does not know the name
+      MountStatistics statistics(mountpoint_, kLockHoldersName);
+      auto answer = statistics.within(kGlanceMs);
+      KJ_IF_MAYBE(text, answer) all = status::parse<status::Mount>(*text).waiting;
+    });
+    return all;
+  }
+
+  const std::string mountpoint_;
+  std::optional<std::vector<status::PendingRequest>> waiting_;
+};
+
 class Cluster {
   // What the name server of a mount knows. While it does not answer that is the reason.
  public:
@@ -66,10 +104,12 @@ class Cluster {
     KJ_IF_MAYBE(e, failed) {
       client_ = nullptr;
       trouble_ = sentenceOf(*e);
+      isDenied_ = exitCodeOf(*e) == kExitDenied;
     }
   }
 
   bool answers() const { return client_.get() != nullptr; }
+  bool isDenied() const { return isDenied_; }  // to this user or machine: that is no failure
   const std::string& trouble() const { return trouble_; }
 
   std::vector<std::string> paths(uint64_t ino) {
@@ -108,8 +148,9 @@ class Cluster {
     std::string all;
     for (auto lock : client_->ask(request.send()).getLocks()) {
       if (lock.getIno() != ino || lock.getWaiting()) continue;
-      all += (all.empty() ? "the lock of " : ", ") + std::string(lock.getHost().cStr()) + ":" + lock.getMount().cStr() + ", process " +
-             std::to_string(lock.getPid());
+      auto place = std::string(lock.getHost().cStr()) + ":" + lock.getMount().cStr();
+      all += (all.empty() ? "the lock of " : ", ") +
+             lockHolderText(lock.getUid(), place, lock.getPid());
     }
     return all;
   }
@@ -134,17 +175,23 @@ class Cluster {
   std::vector<status::Recall> recalls_;
   View view_;
   std::string trouble_;
+  bool isDenied_ = false;
 };
 
 std::string reasonOf(const status::PendingRequest& call, const status::Client& client,
-                     Cluster& cluster, const std::vector<std::string>& paths) {
+                     Cluster& cluster, OwnLockWaits& lockWaits,
+                     const std::vector<std::string>& paths) {
   auto& stores = client.waitsFor;
   bool attached = client.metadata.attached;
-  // A restricted client may not ask the name server.
-  if (attached && !stores.empty() && isDenial(cluster.trouble()))
-    return "the stores of " + stores + "; `dfs status` on a server names them";
+  if (attached && cluster.isDenied()) {
+    if (call.request == "lock") return lockWaits.reasonOf(call);
+    if (!stores.empty()) return "the stores of " + stores + "; `dfs status` on a server names them";
+    return "a reply in transit, or another machine that uses the file; `dfs status` as root on a "
+           "server says more";
+  }
   if (!attached || !cluster.answers()) {
-    auto why = cluster.answers() ? client.metadata.trouble : cluster.trouble();
+    auto why =
+        cluster.answers() || cluster.isDenied() ? client.metadata.trouble : cluster.trouble();
     return "the name server" + (why.empty() ? "" : ": " + why);
   }
   auto ino = call.inode;
@@ -195,13 +242,14 @@ std::vector<BlockedCall> callsIn(const MountLine& mount, const status::Mount& st
   auto& waiting = statistics.waiting;
   if (waiting.empty()) return all;
   Cluster cluster(mount.point);
+  OwnLockWaits lockWaits(mount.point);
   for (auto& call : waiting) {
     auto known = cluster.paths(call.inode);
     auto paths = inMount(known, mount);
     // Without the name server nobody knows which file it is about.
     if (!asked.means(call, paths) && (asked.place.empty() || cluster.answers())) continue;
     all.push_back({programOf(call.thread), call, paths.empty() ? "" : paths.front(),
-                   reasonOf(call, statistics.client, cluster, known)});
+                   reasonOf(call, statistics.client, cluster, lockWaits, known)});
   }
   return all;
 }

@@ -81,6 +81,11 @@ void eachOptionalField(auto& coder, Errand& errand) {
   coder.fields(errand.options.dryRun, errand.options.force, errand.columns);
 }
 
+void eachUsageField(auto& coder, Errand& errand) {
+  // Likewise, after those.
+  coder.fields(errand.options.byUser, errand.options.ofHistory);
+}
+
 bool namesFile(const std::string& zone) {
   return zone.starts_with('/') || zone.starts_with(':') || zone.find("..") != zone.npos;
 }
@@ -105,8 +110,10 @@ std::string encodeErrand(Errand errand) {
   eachField(out, errand);
   out.field(errand.operands.size());
   for (auto& operand : errand.operands) out.field(operand);
-  if (errand.options.dryRun || errand.options.force || errand.columns > 0)
+  bool byOwner = errand.options.byUser || errand.options.ofHistory;
+  if (errand.options.dryRun || errand.options.force || errand.columns > 0 || byOwner)
     eachOptionalField(out, errand);
+  if (byOwner) eachUsageField(out, errand);
   return out.bytes;
 }
 
@@ -120,6 +127,7 @@ Errand decodeErrand(const std::string& bytes) {
   eachField(in, errand);
   for (auto n = in.next<size_t>(); n > 0; --n) errand.operands.push_back(in.next<Operand>());
   if (!in.rest.empty()) eachOptionalField(in, errand);
+  if (!in.rest.empty()) eachUsageField(in, errand);
   expect(in.rest.empty() && errand.options.days.value_or(0) <= kKeepDaysMax);
   if (namesFile(errand.zone)) errand.zone.clear();
   return errand;

@@ -28,6 +28,7 @@ struct FileOptions {
 
   std::optional<uint64_t> bytesMax, inodesMax;  // quota; 0: no limit
   bool exactBytes = false;                      // du
+  bool byUser = false, ofHistory = false;
   uint32_t depth = 0;
   std::string snapshot;                    // its name
   std::string otherSnapshot;               // snapshot diff: the second one

@@ -18,16 +18,19 @@ class UsageReport {
  private:
   Task<void> addSubdirectory(HeldInode directory, Operand place, uint32_t depth, Usage& sum);
   Task<Usage> measure(HeldInode directory, Operand place, uint32_t depth, Usage total);
-  Task<void> print(const Operand& place, Usage used);
+  Task<void> print(const Operand& place, Usage used, std::optional<uint32_t> owner = {});
+  Task<void> printOwners(Operand place);
+  Task<void> showHistory(Operand operand);
   bool isFirstName(const HeldInode& inode);
 
   Job& job_;
   const FileOptions& options_;
   bool walks_ = false;
   std::set<InodeId> linked_;
+  Quotas::ByOwner owners_;
 };
 
-Task<void> UsageReport::print(const Operand& place, Usage used) {
+Task<void> UsageReport::print(const Operand& place, Usage used, std::optional<uint32_t> owner) {
   auto record = JsonRecord().text("path", place.given).number("bytes", used.bytes);
   std::ostringstream line;
   if (options_.exactBytes) {
@@ -35,9 +38,37 @@ Task<void> UsageReport::print(const Operand& place, Usage used) {
   } else {
     line << std::setw(9) << sizeText(static_cast<double>(used.bytes));
   }
-  line << " " << std::setw(10) << used.inodes << (used.inodes == 1 ? " inode   " : " inodes  ");
+  line << " " << std::setw(10) << used.inodes;
+  if (options_.ofHistory) {
+    line << (used.inodes == 1 ? " entry    " : " entries  ");
+  } else {
+    line << (used.inodes == 1 ? " inode   " : " inodes  ");
+  }
+  record.number(options_.ofHistory ? "entries" : "inodes", used.inodes);
+  if (owner) {
+    record.number("uid", *owner).text("user", job_.owners().user(*owner));
+    line << std::left << std::setw(10) << job_.owners().user(*owner) << "  ";
+  }
   job_.succeeded();
-  return job_.report(options_.json, record.number("inodes", used.inodes), line.str() + place.given);
+  return job_.report(options_.json, record, line.str() + place.given);
+}
+
+Task<void> UsageReport::printOwners(Operand place) {
+  std::vector<std::pair<uint32_t, Usage>> owners(owners_.begin(), owners_.end());
+  std::stable_sort(owners.begin(), owners.end(),
+                   [](auto& a, auto& b) { return a.second.bytes > b.second.bytes; });
+  if (owners.empty() && !options_.json) co_await print(place, {});
+  for (auto& [uid, used] : owners) co_await print(place, used, uid);
+}
+
+Task<void> UsageReport::showHistory(Operand operand) {
+  auto directory = co_await job_.findDirectory(operand, kToRead | kToSearch);
+  auto owners = co_await job_.remote().answered(
+      job_.tree().vfs().quotas().history(directory->ino, job_.tree().caller()));
+  explainRefusal(operand, owners.err(),
+                 {{Errno::NOT_SUP, "the name servers are too old for --history; upgrade them"}});
+  owners_ = kj::mv(*owners);
+  co_await printOwners(operand);
 }
 
 bool UsageReport::isFirstName(const HeldInode& inode) {
@@ -70,22 +101,32 @@ Task<Usage> UsageReport::measure(HeldInode directory, Operand place, uint32_t de
     if (page.empty()) break;
     for (auto& [name, inode] : page) {
       if (inode.isDirectory()) subdirectories.emplace(name, inode);
-      if (walks_ && isFirstName(inode)) counted = counted + Usage{inode->allocated, 1};
+      if (!walks_ || !isFirstName(inode)) continue;
+      Usage own{inode->allocated, 1};
+      counted = counted + own;
+      if (options_.byUser) owners_[inode->uid] = owners_[inode->uid] + own;
     }
   }
   for (auto& [name, inner] : subdirectories)
     co_await job_.tolerate(addSubdirectory(inner, place.below("/" + name), depth + 1, counted));
   if (walks_) total = counted;
-  if (depth <= options_.depth) co_await print(place, total);
+  if (depth <= options_.depth && !options_.byUser) co_await print(place, total);
   co_return total;
 }
 
 Task<void> UsageReport::run(Operand operand) {
+  if (options_.ofHistory) co_return co_await showHistory(operand);
   auto last = operand.path.ends_with("/") ? LastLink::FOLLOW : LastLink::KEEP;
   auto top = co_await job_.find(operand, "", last);
   Usage total{top->allocated, 1};
-  if (!top.isDirectory()) co_return co_await print(operand, total);
+  auto owner = options_.byUser ? std::optional(top->uid) : std::nullopt;
+  if (!top.isDirectory()) co_return co_await print(operand, total, owner);
   co_await job_.remote().demand(*top, kToRead | kToSearch, operand.given);
+  if (options_.byUser) {
+    walks_ = true;  // the totals know no owners
+    co_await measure(top, operand, 0, total);
+    co_return co_await printOwners(operand);
+  }
   std::string whyWalk = "there are no totals below .snap";
   if (!job_.tree().isPast(*top)) {
     auto known = co_await job_.remote().answered(

@@ -233,7 +233,7 @@ class RunningGateway final : public Gateway {
   FairShare users_{options_.server.connectionsMax};
   FairShare visitors_{FairShare::shareOf(options_.server.connectionsMax)};
   kj::Own<Vfs> vfs_ = newVfs(env_, vfsOptionsOf(options_));
-  TreeHost host_{env_, *vfs_};
+  TreeHost host_{env_, *vfs_, "dfs-http"};
   ClusterWatch cluster_{env_, *vfs_, options_.nameservers, options_.patienceMs,
                         groupMemoryFor(options_.nameservers)};
   State state_{host_};

@@ -12,6 +12,7 @@
 #include "common/base/limits.h"
 #include "common/net/access.h"
 #include "nameserver/cluster/cluster.h"
+#include "nameserver/session/base/client_load.h"
 #include "nameserver/session/base/gate.h"
 #include "nameserver/session/base/stamper.h"
 
@@ -52,12 +53,15 @@ struct LiveSession {
   uint64_t attach = 0;  // 0: none in this term
   uint64_t connection = 0;
   std::string address;
+  std::string machineName;  // that of its key, which it cannot choose; without one, `host`
+  std::string auditName;    // as RpcCaller::text()
   kj::Maybe<schema::Callback::Client> callback;  // null: disconnected
   kj::Own<Gate> reclaimed = kj::heap<Gate>();
   std::vector<SessionId> predecessors;  // whose locks it may claim (U8)
   kj::Canceler canceler;              // of its calls
   uint32_t calls = 0, lockCalls = 0;  // in flight; lock() has its own limit because it may block
 
+  SessionLoad load;
   uint64_t heardMs = 0;
   uint64_t cacheRightEndsMs = 0;  // until then it may answer from its cache (M2)
   Signal cacheRightGivenUp;

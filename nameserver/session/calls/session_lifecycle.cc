@@ -49,6 +49,8 @@ Task<Outcome<SessionLifecycle::Attached>> SessionLifecycle::attach(uint64_t conn
   auto origin = sessions_.attach(*session, connection, params.getCallback());
   session->heardMs = heardMs;
   session->address = peer.address;
+  session->machineName = peer.name.empty() ? session->host : peer.name;
+  session->auditName = peer.machine ? peer.text() : peer.text() + " on " + session->host;
   if (isNew && params.getHeard().getIndex() != 0) session->recoveringMs = clock_.bootMs();
   negotiate(*session, params);
   if (!isNew) session->reclaimed = kj::heap<Gate>();

@@ -136,6 +136,8 @@ Task<Errno> LockService::testLock(CallOrigin caller, Rpc::TestLockParams::Reader
   KJ_IF_MAYBE(blocker, table_.blocker(caller.session, lock)) {
     auto theirs = blocker->lock;
     auto holder = sessions_.find(blocker->session);
+    results.setPid(theirs.pid);
+    if (holder != nullptr) results.setHost(holder->host.c_str());
     // A PID means nothing on another machine.
     if (holder == nullptr || holder->host != session.host) theirs.pid = 0;
     toWire(theirs, to);

@@ -64,7 +64,7 @@ LockTable::Asked LockTable::ask(SessionId session, const FileLock& lock, bool wa
   bool holds = mine != place.held.end();
   bool grows = lock.kind == LockKind::NONE ? holds && mine->second.splits(lock.span)
                                            : !holds || !mine->second.covers(lock.span, lock.kind);
-  if (grows && locksOf(session) + 2 > kLocksPerSessionMax) {
+  if (grows && !hasRoom(session, lock.uid)) {
     forget(key);
     return {Errno::NO_SPACE};
   }
@@ -120,12 +120,34 @@ std::vector<LockTable::Decided> LockTable::takeDecided() {
 
 // --- what is held ---
 
+void LockTable::Session::add(const LockRanges& ranges) {
+  locks += ranges.size();
+  if (!ranges.empty()) locksByUser[ranges.uid()] += ranges.size();
+}
+
+void LockTable::Session::subtract(const LockRanges& ranges) {
+  locks -= ranges.size();
+  if (!ranges.empty() && (locksByUser.at(ranges.uid()) -= ranges.size()) == 0)
+    locksByUser.erase(ranges.uid());
+}
+
+bool LockTable::hasRoom(SessionId session, uint32_t uid) const {
+  constexpr size_t kGrowthMax = 2;  // a range in the middle of one of another kind
+  auto total = locksOf(session) + kGrowthMax;
+  if (total <= kLocksPerSessionMax) return true;
+  auto& byUser = sessions_.at(session).locksByUser;
+  auto own = byUser.find(uid);
+  return total <= kLocksPerSessionMax + kLocksReserved &&
+         (own == byUser.end() || own->second + kGrowthMax <= kLocksReservedPerUser);
+}
+
 void LockTable::put(const Key& key, Place& place, Owner owner, const FileLock& lock) {
   auto& ranges = place.held[owner];
   auto& session = sessions_[owner.session];
-  session.locks -= ranges.size();
+  session.subtract(ranges);
   ranges.set(lock.span, lock.kind, lock.pid, nowMs_);
-  session.locks += ranges.size();
+  if (lock.kind != LockKind::NONE) ranges.noteUser(lock.uid);
+  session.add(ranges);
   if (!ranges.empty()) {
     session.places.insert(key);
     return;
@@ -301,7 +323,7 @@ void LockTable::giveBack(const std::map<std::pair<Key, Owner>, LockRanges>& take
     auto& [key, owner] = where;
     for (auto& range : ranges.all()) {
       put(key, places_[key], owner,
-          {key.first, owner.number, key.second, range.kind, range.span, range.pid});
+          {key.first, owner.number, key.second, range.kind, range.span, range.pid, ranges.uid()});
     }
   }
 }
@@ -338,7 +360,8 @@ void LockTable::transfer(SessionId from, SessionId to) {
   for (auto& [where, ranges] : taken) {
     auto& held = places_.at(where.first).held[{to, where.second.number}];
     auto& session = sessions_[to];
-    session.locks += ranges.size() - held.size();
+    session.subtract(held);
+    session.add(ranges);
     session.places.insert(where.first);
     held = kj::mv(ranges);
   }
@@ -362,7 +385,8 @@ kj::Maybe<LockTable::Report> LockTable::blocker(SessionId session, const FileLoc
     KJ_IF_MAYBE(range, ranges.against(lock.span, lock.kind)) {
       if (range->span.start >= start) continue;
       start = range->span.start;
-      FileLock theirs{lock.ino, owner.number, lock.space, range->kind, range->span, range->pid};
+      FileLock theirs{lock.ino,    owner.number, lock.space,  range->kind,
+                      range->span, range->pid,   ranges.uid()};
       first = Report{owner.session, theirs, false, range->sinceMs};
     }
   }
@@ -406,7 +430,8 @@ std::vector<LockTable::Report> LockTable::list(InodeId above, size_t reportsMax)
     last = key.first;
     for (auto& [owner, ranges] : place.held) {
       for (auto& range : ranges.all()) {
-        FileLock lock{key.first, owner.number, key.second, range.kind, range.span, range.pid};
+        FileLock lock{key.first,  owner.number, key.second,  range.kind,
+                      range.span, range.pid,    ranges.uid()};
         all.push_back({owner.session, lock, false, range.sinceMs});
       }
     }

@@ -39,7 +39,8 @@ class LockTable {
 
   Asked ask(SessionId session, const FileLock& lock, bool wait, uint64_t nowMs);
   // Sets the range to `lock.kind`, as fcntl(2) and flock(2) do: a flock of another kind is given up
-  // before the new one is looked for. OK; AGAIN; DEAD_LOCK; NO_SPACE: kLocksPerSessionMax.
+  // before the new one is looked for. OK; AGAIN; DEAD_LOCK; NO_SPACE: kLocksPerSessionMax,
+  // beyond which a user who holds few may use kLocksReserved.
   void giveUp(uint64_t wait);
   // Ignored if it has been decided.
   std::vector<Decided> takeDecided();
@@ -89,12 +90,17 @@ class LockTable {
   };
   struct Session {
     size_t locks = 0;
+    std::map<uint32_t, size_t> locksByUser;
     std::set<Key> places;  // where it holds something
+
+    void add(const LockRanges& ranges);
+    void subtract(const LockRanges& ranges);
   };
 
   static Key keyOf(const FileLock& lock) { return {lock.ino, lock.space}; }
   static Owner ownerOf(const Wait& wait) { return {wait.session, wait.lock.owner}; }
   const Place* find(const Key& key) const;
+  bool hasRoom(SessionId session, uint32_t uid) const;
   std::vector<Owner> against(const Place& place, const Wait& wait) const;
   // The owners that hold what conflicts.
   bool stopped(const Place& place, const Wait& wait) const;

@@ -399,6 +399,25 @@ TEST(LockTable, ABoundOfLocksIsKeptByThoseThatGrow) {
   EXPECT_EQ(w.ask(kA, lockOf(2, kRead, 0, 1)).err, Errno::OK);
 }
 
+TEST(LockTable, OneUserCannotTakeTheLocksOfOthers) {
+  TableWorld w;
+  auto takeAll = [&w](SessionId session, uint32_t uid) {
+    for (uint64_t taken = 0;; ++taken) {
+      auto lock = lockOf(uid, kRead, taken * 4, taken * 4 + 2);
+      lock.uid = uid;
+      if (w.ask(session, lock).err != Errno::OK) return taken;
+    }
+  };
+  EXPECT_EQ(takeAll(kA, 1), kLocksPerSessionMax - 1);
+  EXPECT_EQ(takeAll(kA, 2), kLocksReservedPerUser - 1);
+  w.table.transfer(kA, kB);                              // as after a crash of the mount
+  EXPECT_EQ(takeAll(kB, 2), kLocksReservedPerUser - 1);  // those that it holds
+  EXPECT_EQ(w.table.locksOf(kB), kLocksPerSessionMax + kLocksReservedPerUser - 2);
+  for (uint32_t uid = 3; uid < 40; ++uid) takeAll(kB, uid);
+  EXPECT_EQ(w.table.locksOf(kB), kLocksPerSessionMax + kLocksReserved - 1);
+  EXPECT_EQ(w.table.list(InodeId(), 1).front().lock.uid, 1U);
+}
+
 TEST(LockTable, TheFirstThatIsInTheWayIsNamed) {
   TableWorld w;
   w.ask(kA, lockOf(1, kRead, 30, 39));

@@ -1,10 +1,28 @@
 #include "nameserver/session/quotas/quota_service.h"
 
+#include "nameserver/meta/context.h"
+#include "nameserver/meta/history_usage.h"
+
 namespace dfs {
 namespace {
 
 constexpr uint64_t kUsageSettleMs = 3'000;
 constexpr uint64_t kQuotaNearlyFullShare = 20;  // of a limit that is left
+
+bool isNearlyFull(const meta::Quota& quota) {
+  auto room = quota.room();
+  return room.bytes <= quota.limit.bytes / kQuotaNearlyFullShare ||
+         room.inodes <= quota.limit.inodes / kQuotaNearlyFullShare;
+}
+
+double usedShare(const meta::Quota& quota) {
+  auto share = [](uint64_t used, uint64_t limit) {
+    return limit == 0 ? 0 : static_cast<double>(used) / static_cast<double>(limit);
+  };
+  auto most = std::max(share(quota.used.bytes, quota.limit.bytes),
+                       share(quota.used.inodes, quota.limit.inodes));
+  return isNearlyFull(quota) ? std::max(most, 1.0) : most;
+}
 
 }  // namespace
 
@@ -42,7 +60,11 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::QuotasParams::Reader par
   auto looked = meta::quotasAfter(store, InodeId(params.getAfter()), TreeRequests::kListedPerCall);
   if (looked.size() == TreeRequests::kListedPerCall) results.setNext(looked.back().directory.value);
   std::vector<std::pair<InodeId, std::string>> found;
+  meta::Caller user{rightsOf(params.getCredentials()), store};
   for (auto& quota : looked) {
+    // The usage of a directory is shown to those who can list it.
+    if (!user.may(meta::heldInode(store, quota.directory), meta::kMayRead | meta::kMaySearch))
+      continue;
     if (auto path = requests_.pathTo(quota.directory, directory, client, params.getCredentials()))
       found.emplace_back(quota.directory, *path);
   }
@@ -91,6 +113,25 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::ReserveParams::Reader pa
   co_return Errno::OK;
 }
 
+Task<Errno> QuotaService::serve(TreeClient client, Rpc::HistoryUsageParams::Reader params,
+                                Rpc::HistoryUsageResults::Builder results) {
+  InodeId directory(params.getDirectory());
+  if (auto err = requests_.checkDirectory(directory); err != Errno::OK) co_return err;
+  auto store = queries_.store();
+  auto piece = meta::historyUsage(store, directory, params.getCursor());
+  if (!piece.ok()) co_return piece.err();
+  auto user = params.getCredentials();
+  if (!requests_.isAdministrator(client, user))
+    std::erase_if(piece->owners, [user](auto& one) { return one.first != user.getUid(); });
+  auto list = results.initOwners(piece->owners.size());
+  for (unsigned i = 0; auto& [uid, usage] : piece->owners) {
+    list[i].setUid(uid);
+    toWire(usage, list[i++].initUsage());
+  }
+  results.setNext(meta::bytesOf(piece->next));
+  co_return Errno::OK;
+}
+
 void QuotaService::narrow(InodeId ino, schema::Statfs::Builder stat) {
   auto store = queries_.store();
   auto quotas = meta::quotasOver(store, ino);
@@ -119,12 +160,25 @@ QuotaSummary QuotaService::summary() {
   auto store = queries_.store();
   QuotaSummary summary{.usage = meta::usageState(store)};
   for (auto& quota : meta::quotasAfter(store, InodeId(), kQuotasMax)) {
-    auto room = quota.room();
     summary.count += 1;
-    summary.full += room.bytes <= quota.limit.bytes / kQuotaNearlyFullShare ||
-                    room.inodes <= quota.limit.inodes / kQuotaNearlyFullShare;
+    summary.full += isNearlyFull(quota);
   }
   return summary;
+}
+
+std::vector<QuotaReport> QuotaService::fullest(size_t max) {
+  auto store = queries_.store();
+  auto quotas = meta::quotasAfter(store, InodeId(), kQuotasMax);
+  std::stable_sort(quotas.begin(), quotas.end(),
+                   [](auto& a, auto& b) { return usedShare(a) > usedShare(b); });
+  quotas.resize(std::min(quotas.size(), max));
+  std::vector<QuotaReport> all;
+  for (auto& quota : quotas) {
+    auto paths = queries_.paths(quota.directory);
+    if (paths.ok() && !paths->empty())
+      all.push_back({paths->front(), quota.used, quota.limit, isNearlyFull(quota)});
+  }
+  return all;
 }
 
 }  // namespace dfs

@@ -16,6 +16,12 @@ struct QuotaSummary {
   meta::UsageState usage = meta::UsageState::OFF;
 };
 
+struct QuotaReport {
+  std::string path;
+  Usage used, limit;
+  bool full = false;  // as in QuotaSummary
+};
+
 class QuotaService {
  public:
   QuotaService(Env& env, Queries& queries, Stamper& stamper, LeaseBarrier& barrier,
@@ -38,10 +44,13 @@ class QuotaService {
                     Rpc::SetQuotaResults::Builder results);
   Task<Errno> serve(TreeClient client, Rpc::ReserveParams::Reader params,
                     Rpc::ReserveResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::HistoryUsageParams::Reader params,
+                    Rpc::HistoryUsageResults::Builder results);
   void narrow(InodeId ino, schema::Statfs::Builder stat);  // to the quotas over it
 
   Task<bool> countSome();  // true: there is more to do
   QuotaSummary summary();
+  std::vector<QuotaReport> fullest(size_t max);  // by the share of a limit that is used
 
  private:
   void describe(InodeId directory, schema::DirectoryUsage::Builder to);

@@ -29,6 +29,11 @@ uint64_t FreeSpace::bytesOfRemoved() {
          reaper_.bytesExpected();
 }
 
+uint64_t FreeSpace::bytesReclaimable() {
+  auto space = cluster_.space(kDefaultPool);
+  return std::min(expiry_.bytesThatGiveWay(), space.bytes - std::min(space.bytes, space.bytesFree));
+}
+
 Task<Errno> FreeSpace::statfs(CallOrigin caller, Rpc::StatfsParams::Reader params,
                               Rpc::StatfsResults::Builder results) {
   constexpr uint64_t kInodesMax = uint64_t(1) << 40;

@@ -21,6 +21,7 @@ class FreeSpace {
 
   Task<void> expireHistory();  // for ever, from the end of the grace period
   std::vector<HealthSentence> health() { return expiry_.health(); }
+  uint64_t bytesReclaimable();  // of the used space, what history would give up; an upper bound
   Task<Errno> statfs(CallOrigin caller, Rpc::StatfsParams::Reader params,
                      Rpc::StatfsResults::Builder results);
 

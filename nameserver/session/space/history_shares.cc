@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/ancestors.h"
+#include "nameserver/meta/history_usage.h"
 #include "nameserver/meta/quota.h"
 
 #include <algorithm>
@@ -22,7 +23,7 @@ InodeId quotaOver(meta::Store& store, InodeId directory) {
 
 uint64_t costOf(meta::Store& store, const meta::PastItem& item, const meta::Inode& inode,
                 HistoryCost cost) {
-  bool freesInode = inode.nlink == 0 && meta::holderOf(store, item.ino).value().until == item.until;
+  bool freesInode = meta::freesInode(store, item, inode);
   if (cost == HistoryCost::DATA) return freesInode ? inode.allocated : 0;
   auto bytes = meta::kNameCostBytes + item.name.size();
   if (!freesInode) return bytes;
@@ -81,8 +82,7 @@ std::vector<HistoryScan::Entry> HistoryScan::next(meta::Store store) {
     if (--left_ == 0) heads_.clear();
     auto item = meta::holderOf(store, InodeId(ino), until);
     if (!item || item->until != until) continue;
-    auto name = item->cookie == meta::kCookieHead ? meta::placeOf(store, item->of) : item;
-    auto [quota, isNew] = quotas.try_emplace(name ? name->of : InodeId());
+    auto [quota, isNew] = quotas.try_emplace(meta::directoryOfEntry(store, *item));
     if (isNew) quota->second = quotaOver(store, quota->first);
     auto inode = meta::heldInode(store, item->ino);
     entries.push_back(

@@ -73,6 +73,14 @@ ends_with 1 "not permitted" mknod "$W/null" c 1 3
 ends_with 1 "not permitted" setfattr -n trusted.x -v 1 "$W/put"
 ends_with 1 "not permitted" append "$W/id"
 cp "$W/id" "$W/id-copy"
+for mode in 2770 6660; do # a user's write clears the bits, and is not refused
+  install -m $mode -o 1501 -g 1600 /dev/null "$T/marked"
+  [ "$(stat -c %a "$W/marked")" = $mode ]
+  setpriv --reuid 1502 --regid 1502 --groups 1600 sh -c "echo text >> $W/marked"
+  [ "$(stat -c '%a %s' "$W/marked" "$T/marked" | uniq)" = "${mode:1} 5" ] || fail "$(stat -c '%a %s' "$W/marked" "$T/marked")"
+done
+ends_with 2 "Permission denied" setpriv --reuid 1502 --regid 1502 --clear-groups sh -c "echo text >> $W/id"
+[ "$(stat -c %a "$T/id")" = 4755 ]
 
 say "read-only"
 mount_as reader --path /projects/x --read-only

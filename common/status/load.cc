@@ -1,0 +1,35 @@
+#include "common/status/load.h"
+
+#include "common/status/codec.h"
+
+namespace dfs::status {
+
+void fields(auto& io, Is<ProgramRates> auto& s) {
+  io("uid", s.uid);
+  io("program", s.program);
+  io("operations", s.operations);
+  io("bytesRead", s.bytesRead);
+  io("bytesWritten", s.bytesWritten);
+}
+
+void fields(auto& io, Is<ClientRates> auto& s) {
+  io("machine", s.machine);
+  io("what", s.what);
+  io("calls", s.calls);
+  io("counts", s.counts);
+  io("programs", s.programs);
+}
+
+void fields(auto& io, Is<ClusterLoad> auto& s) {
+  io(kSchemaKey, s.schema);
+  io("clients", s.clients);
+  io("omitted", s.omitted);
+}
+
+template std::optional<ClusterLoad> tryParse(const std::string& json);
+
+std::string toJson(const ClusterLoad& load) {
+  return JsonWriter::text(load, JsonWriter::Layout::COMPACT);
+}
+
+}  // namespace dfs::status

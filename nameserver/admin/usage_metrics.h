@@ -1,0 +1,14 @@
+#pragma once
+// The leader's metrics that have a series for each machine, user or quota. Their number is bounded.
+//
+// Thread: the loop's.
+
+#include "common/program/metrics.h"
+#include "nameserver/session/sessions.h"
+
+namespace dfs {
+
+void addLoadMetrics(const LoadTotals& totals, MetricsWriter& out);
+void addQuotaMetrics(Sessions& sessions, MetricsWriter& out);
+
+}  // namespace dfs

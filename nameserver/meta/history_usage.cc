@@ -1,0 +1,59 @@
+#include "nameserver/meta/history_usage.h"
+
+#include "nameserver/meta/ancestors.h"
+
+namespace dfs::meta {
+namespace {
+
+constexpr size_t kHistoryStepsPerPiece = 2048;  // entries, and directories above them
+constexpr size_t kExpiryKeyBytes = 3 * sizeof(uint64_t);
+
+bool isBelow(Store& store, InodeId directory, std::map<InodeId, bool>& known) {
+  std::vector<InodeId> path;
+  bool below = false;
+  for (auto at : Ancestors(store, directory)) {
+    if (auto found = known.find(at); found != known.end()) {
+      below = found->second;
+      break;
+    }
+    path.push_back(at);
+  }
+  for (auto at : path) known[at] = below;
+  return below;
+}
+
+}  // namespace
+
+InodeId directoryOfEntry(Store& store, const PastItem& item) {
+  if (item.cookie != kCookieHead) return item.of;
+  auto name = placeOf(store, item.of);
+  return name ? name->of : InodeId();
+}
+
+bool freesInode(Store& store, const PastItem& item, const Inode& inode) {
+  return inode.nlink == 0 && holderOf(store, item.ino).value().until == item.until;
+}
+
+Outcome<HistoryUsagePiece> historyUsage(Store& store, InodeId top, Bytes cursor) {
+  if (cursor.size() != 0 && cursor.size() != kExpiryKeyBytes) return Errno::INVAL;
+  HistoryUsagePiece piece;
+  std::map<InodeId, bool> below{{top, true}};
+  auto first = key(uint64_t{0});
+  auto at = store.from(Table::EXPIRY, cursor.size() == 0 ? Bytes(first) : cursor);
+  for (size_t entries = 0; at->valid(); at->next(), ++entries) {
+    if (entries + below.size() >= kHistoryStepsPerPiece) {
+      piece.next = textOf(at->key());
+      break;
+    }
+    auto until = keyNumber(at->key(), 1);
+    auto item = holderOf(store, InodeId(keyNumber(at->key(), 2)), until);
+    if (!item || item->until != until || !isBelow(store, directoryOfEntry(store, *item), below))
+      continue;
+    auto inode = heldInode(store, item->ino);
+    auto& sum = piece.owners[inode.uid];
+    sum = sum + Usage{freesInode(store, *item, inode) ? inode.allocated : 0, 1};
+  }
+  return piece;
+}
+
+}  // namespace dfs::meta

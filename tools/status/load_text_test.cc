@@ -1,0 +1,49 @@
+#include "tools/status/load_text.h"
+
+#include <gtest/gtest.h>
+
+namespace dfs {
+namespace {
+
+status::ClusterLoad busyLab() {
+  return {.clients = {{"node1", "/home", 40, true, {{1, "find", 900, 0, 0}, {2, "vim", 1, 0, 0}}},
+                      {"node2", "/home", 5, true, {{1, "dd\x1b[2J", 0, 0, 128 << 20}}},
+                      {"old", "/mnt", 7000, false, {}}}};
+}
+
+std::string labUser(uint32_t uid) {
+  return uid == 1 ? "bob" : "ann";
+}
+
+TEST(LoadText, SumsByUserAndByMachineWithTheBusiestFirst) {
+  auto programs = viewOfLoad(busyLab(), LoadGrouping::PROGRAM, {}).rows;
+  ASSERT_EQ(programs.size(), 3U);
+  EXPECT_EQ(programs[0].machine, "node2");
+  auto users = viewOfLoad(busyLab(), LoadGrouping::USER, {}).rows;
+  ASSERT_EQ(users.size(), 2U);
+  EXPECT_EQ(users[0].operations, 900);
+  EXPECT_EQ(users[0].bytesWritten, 128 << 20);
+  auto machines = viewOfLoad(busyLab(), LoadGrouping::MACHINE, {}).rows;
+  ASSERT_EQ(machines.size(), 3U);
+  EXPECT_EQ(machines[0].machine, "old");
+  EXPECT_EQ(machines[2].operations, 901);
+}
+
+TEST(LoadText, NamesOlderClientsAndEscapesProgramNames) {
+  auto text = loadText(viewOfLoad(busyLab(), LoadGrouping::PROGRAM, {}), labUser, 10);
+  EXPECT_NE(text.find("old:/mnt is too old to count by user; it makes 7000"), std::string::npos);
+  EXPECT_EQ(text.find('\x1b'), std::string::npos);
+}
+
+TEST(LoadText, ShowsAUserNothingOfOthers) {
+  for (auto grouping : {LoadGrouping::PROGRAM, LoadGrouping::USER, LoadGrouping::MACHINE}) {
+    auto view = viewOfLoad(busyLab(), grouping, 2);
+    ASSERT_EQ(view.rows.size(), 1U);
+    EXPECT_EQ(view.rows[0].operations, 1);
+    EXPECT_EQ(view.rows[0].calls, 0);
+    EXPECT_TRUE(view.uncounted.empty());
+  }
+}
+
+}  // namespace
+}  // namespace dfs
