@@ -26,7 +26,7 @@ install(FILES examples/backup.conf examples/fstab examples/client.toml examples/
         DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(FILES systemd/dfs.sysusers DESTINATION lib/sysusers.d RENAME dfs.conf)
 install(FILES systemd/dfs.tmpfiles DESTINATION lib/tmpfiles.d RENAME dfs.conf)
-install(FILES prometheus/alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/dfs/prometheus)
+install(FILES prometheus/alerts.yml prometheus/grafana-dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/dfs/prometheus)
 install(PROGRAMS completion/complete restic-backup DESTINATION ${CMAKE_INSTALL_DATADIR}/dfs)
 
 configure_file(system.cmake.in system.cmake @ONLY)

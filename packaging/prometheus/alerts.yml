@@ -76,18 +76,24 @@ groups:
           summary: Some data has no readable replica.
           runbook_url: docs/operations.md#scrub-and-damaged-data
       - alert: DfsSpaceLow
-        expr: min without (instance) (dfs_nameserver_space_free_bytes / dfs_nameserver_space_bytes) < 0.15
+        expr: >-
+          min without (instance) (
+            (dfs_nameserver_space_free_bytes + dfs_nameserver_space_reclaimable_bytes or dfs_nameserver_space_free_bytes)
+            / dfs_nameserver_space_bytes) < 0.15
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Less than 15 % of the space is free.
+          summary: Less than 15 % of the space is free or held by history.
           runbook_url: docs/operations.md#when-disks-are-full
       - alert: DfsSpaceCritical
-        expr: min without (instance) (dfs_nameserver_space_free_bytes / dfs_nameserver_space_bytes) < 0.05
+        expr: >-
+          min without (instance) (
+            (dfs_nameserver_space_free_bytes + dfs_nameserver_space_reclaimable_bytes or dfs_nameserver_space_free_bytes)
+            / dfs_nameserver_space_bytes) < 0.05
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Less than 5 % of the space is free.
+          summary: Less than 5 % of the space is free or held by history.
           runbook_url: docs/operations.md#when-disks-are-full
       - alert: DfsBackupStale
         expr: time() - max without (instance) (dfs_nameserver_backup_time_seconds) > 2 * 86400
@@ -97,11 +103,13 @@ groups:
           summary: There is no metadata backup from the last two days.
           runbook_url: docs/operations.md#backups
       - alert: DfsQuotaNearlyFull
-        expr: max without (instance) (dfs_nameserver_quotas_full) > 0
+        expr: >- # older name servers name no path
+          max without (instance) (
+            dfs_nameserver_quota_full or (dfs_nameserver_quotas_full unless ignoring (path) dfs_nameserver_quota_full)) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: A directory uses 95 % or more of its quota.
+          summary: '{{ or $labels.path "A directory" }} uses 95 % or more of its quota.'
           runbook_url: docs/operations.md#alerts
       - alert: DfsSnapshotScheduleFailing
         expr: max without (instance) (dfs_nameserver_snapshot_schedules_failing) > 0

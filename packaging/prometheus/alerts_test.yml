@@ -121,3 +121,20 @@ tests:
     alert_rule_test: [{alertname: DfsGatewayNotReady, eval_time: 41m}]
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="DfsGatewayNotReady", alertstate="firing"})', eval_time: 80m, exp_samples: [{value: 1}]}
+  - interval: 1m
+    input_series:
+      - {series: 'dfs_nameserver_space_free_bytes{job="dfs", instance="a"}', values: 4+0x80}
+      - {series: 'dfs_nameserver_space_reclaimable_bytes{job="dfs", instance="a"}', values: 80+0x80}
+      - {series: 'dfs_nameserver_space_bytes{job="dfs", instance="a"}', values: 100+0x80}
+    alert_rule_test: [{alertname: DfsSpaceLow, eval_time: 80m}, {alertname: DfsSpaceCritical, eval_time: 80m}]
+  - interval: 1m
+    input_series:
+      - {series: 'dfs_nameserver_quotas_full{job="dfs", instance="a"}', values: 1+0x80}
+      - {series: 'dfs_nameserver_quota_full{job="dfs", instance="a", path="/home/ann"}', values: 1+0x80}
+      - {series: 'dfs_nameserver_quota_full{job="dfs", instance="a", path="/home/bob"}', values: 0+0x80}
+    alert_rule_test:
+      - alertname: DfsQuotaNearlyFull
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: {job: dfs, path: /home/ann, severity: warning}
+            exp_annotations: {summary: /home/ann uses 95 % or more of its quota., runbook_url: "docs/operations.md#alerts"}

@@ -1,5 +1,6 @@
 #!/bin/bash
-# The alert rules pass promtool, use only metrics that are exported, and link to pages that exist. The gateway records a mount's traffic.
+# The alert rules pass promtool, use only metrics that are exported, and link to pages that exist. Prometheus has data for each
+# query of the dashboard. The gateway records a mount's traffic.
 . "$(dirname "$0")/../lib.sh"
 . "$here/lib/http.sh"
 up --stores 3 --replicas 2 --mounts 2
@@ -18,6 +19,7 @@ sed -n 's/.*runbook_url: //p' $rules | while IFS='#' read -r file anchor; do
   grep -qiE "^#+ ${anchor//-/.}" "$file" || fail "no runbook at $file#$anchor"
 done
 mkdir "$M1/mirror"
+"$DFS" quota set "$D" 1G > /dev/null
 "$DFS" mirror demote "$M1/mirror" --no-timer
 "$DFS" snapshot run "$M1/home" --overdue 1d -- true
 exports() { grep -q "^$1" <<< "$(status_page -f "http://$(of_leader http)/metrics" "$URL/.dfs/metrics")"; }
@@ -42,6 +44,23 @@ for way in write read; do # a sample covers about 5 seconds, and replicas do not
 done
 expect 200 /.dfs/ && body_has '<path class="write" d="M'
 TOKEN='' expect 401 /.dfs/traffic
+
+say "dashboard"
+if command -v prometheus > /dev/null; then
+  token=$(status_token)
+  cat > "$ROOT/prometheus.yml" << END
+scrape_configs:
+  - {job_name: dfs, scrape_interval: 1s, ${token:+authorization: {credentials: \"$token\"\},} static_configs: [{targets: [$(name_servers http | sed 's/.*/"&"/' | paste -sd ,)]}]}
+END
+  address=127.0.0.1:$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')
+  prometheus --config.file "$ROOT/prometheus.yml" --storage.tsdb.path "$ROOT/series" --web.listen-address "$address" 2> "$ROOT/c/log/prometheus.log" &
+  has_data() { curl -s "http://$address/api/v1/query" --data-urlencode "query=$1" | jq -e '.data.result | length > 0' > /dev/null; }
+  jq -r '.panels[].targets[].expr | gsub("[$]job"; "dfs") | gsub("[$]__rate_interval"; "1m")' packaging/prometheus/grafana-dashboard.json > "$ROOT/queries"
+  [ -s "$ROOT/queries" ]
+  while read -r query; do until_true 90 has_data "$query" || fail "no data for $query"; done < "$ROOT/queries"
+else
+  skip_part "Prometheus is not installed"
+fi
 
 say "a store stops"
 exports 'dfs_nameserver_stores_down 0'
