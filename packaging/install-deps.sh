@@ -33,7 +33,7 @@ case ${1:-} in
     [ "$1" = --tests ] || packages+=(mmdebstrap podman podman-compose runc netavark aardvark-dns iptables nftables)
     command -v promtool > /dev/null || packages+=(promtool)
     packages+=(chromium chromium-driver python3-selenium unzip)
-    [ "$1" = --tests ] || packages+=(qemu-system-x86 kmod systemd)
+    [ "$1" = --tests ] || packages+=(qemu-system-x86 kmod systemd samba samba-vfs-modules smbclient)
     ;;
   *)
     echo "usage: install-deps.sh [--tests|--long|--package|--csi|--archive]" >&2
@@ -111,6 +111,10 @@ for p in haproxy prometheus; do # likewise
   mkdir -p /etc/systemd/system
   [ -e "/etc/systemd/system/$p.service" ] || ln -sfn /dev/null "/etc/systemd/system/$p.service"
 done
+if [[ " ${missing[*]} " == *" samba "* ]]; then # likewise
+  mkdir -p /etc/systemd/system
+  for unit in smbd nmbd samba-ad-dc; do [ -e "/etc/systemd/system/$unit.service" ] || ln -sfn /dev/null "/etc/systemd/system/$unit.service"; done
+fi
 if [[ " ${missing[*]} " == *" openssh-server "* ]]; then # likewise, by the package's own switch
   mkdir -p /etc/ssh
   echo "The tests of DFS have installed sshd. Remove this file to run it as a service." > /etc/ssh/sshd_not_to_be_run
