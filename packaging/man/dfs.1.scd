@@ -491,8 +491,9 @@ A file that is replaced keeps its owner, group, mode, ACL and extended attribute
 write permission. A source that changes while it is read is not copied, and the command fails; one that has only grown, like a log,
 is copied with a warning.
 
-A new copy never grants more access than its source: if the source has an ACL or belongs to another group, the copy's mode is
-reduced. Permissions are checked as on a mount; absolute symbolic links are not followed.
+Without *-p*, a new copy never grants more access than its source: if the source has an ACL or belongs to another group, the copy's
+mode is reduced. With *-p* the mode holds for whichever group the copy gets, as with *cp -p*. A file that *--resume* skips keeps
+all its attributes, also if the source's have changed. Permissions are checked as on a mount; absolute symbolic links are not followed.
 
 A file appears under its name only when it is complete and on disk on all its replicas. Until then it has a hidden name ending in
 _.dfs-part_ in the same directory, and is removed if the command fails or is interrupted (except by SIGKILL).
