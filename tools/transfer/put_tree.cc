@@ -1,6 +1,5 @@
 // A directory of this machine into a cluster: first its directories, then its files, some at a time.
 
-#include "common/posix/xattr.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "fuse-client/paths/new_file.h"
@@ -24,6 +23,12 @@ namespace fs = std::filesystem;
 std::string parentOf(const std::string& path) {
   auto slash = path.rfind('/');
   return slash == std::string::npos ? "" : path.substr(0, slash);
+}
+
+bool differOnlyInMode(Acl copy, const Acl& source, uint32_t mode) {
+  if (copy.empty()) return false;
+  copy.chmod(mode);
+  return copy.entries() == source.entries();
 }
 
 LocalXattrs xattrsOfDirectory(const std::string& path, int flags) {
@@ -122,8 +127,8 @@ Task<void> Put::finishDirectory(std::string path, std::string local, const Entry
   auto made = *directories_.at(entry.path);
   auto acl = co_await remote_.accessList(made, path);
   // With an ACL, the group's bits of the mode are its mask.
-  bool isAlike = !acl.empty() && made.gid == entry.info.st_gid;
-  bool hasSameAcl = isAlike && entry.xattrs.contains(std::string(kAccessAclName));
+  bool hasSameAcl = made.gid == entry.info.st_gid &&
+                    differOnlyInMode(acl, accessListOf(local), entry.info.st_mode);
   auto mode = hasSameAcl ? entry.info.st_mode & 07777 : rightsOf(local, entry.info, made).mode;
   co_await setLike(made.ino, path, entry.info, mode);
 }

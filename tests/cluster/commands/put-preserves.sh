@@ -42,6 +42,13 @@ chown 1503 "$M1/in/new/thesis"
 ends_with 0 'keeps its owner' "$DFS" put -rp --resume old "$C/in/new"
 equal "$(stat -c %u "$M1"/in/new/{.,program,thesis,shared/link} | xargs)" '0 0 1503 1501'
 
+say "an existing directory with another ACL does not get the source's mask"
+mkdir -m 700 closed "$M1/in/closed"
+setfacl -m u:1502:rwx closed
+setfacl --set u::rwx,u:1503:rwx,g::-,m::-,o::- "$M1/in/closed"
+"$DFS" put -rp closed "$C/in/closed"
+ends_with 2 denied user 1503 ls "$M1/in/closed"
+
 say "a user"
 user 1501 cp -a old copied
 as_uid 1501 "$ROOT/dfs" put -rp copied "$C/in/own"
