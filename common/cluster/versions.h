@@ -14,7 +14,7 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 13;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 14;  // nameserver/meta/upgrade.cc has what each is
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
@@ -51,6 +51,9 @@ enum class Feature : uint8_t {
   STORE_TREE_INDEX,
   STORED_DATA_VERSIONS,
   RESTRICTED_WRITE_BEHIND,
+  LOAD_LIMITS,
+  ENFORCED_RETENTION,
+  DEFAULT_QUOTAS,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -84,6 +87,10 @@ constexpr uint32_t firstFormatWith(Feature feature) {
     case Feature::STORED_DATA_VERSIONS:
     case Feature::RESTRICTED_WRITE_BEHIND:
       return 13;
+    case Feature::LOAD_LIMITS:
+    case Feature::ENFORCED_RETENTION:
+    case Feature::DEFAULT_QUOTAS:
+      return 14;
   }
   return UINT32_MAX;
 }
