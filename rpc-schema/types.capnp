@@ -97,6 +97,7 @@ struct Credentials {
   capabilities @3 :UInt64;   # effective ones, by Linux's numbers; of uid 0 they are not told: he has all
   process @4 :UInt32;        # tells the programs of one client apart, for the trash; grants nothing. 0: unknown
   acknowledged @5 :Bool;     # the command saves work that a program was told is done, so no quota refuses it (Q5)
+  onBehalfOf @6 :UInt32;     # the user for whom a gateway acts as uid 0, for the audit log; grants nothing. 0: nobody
 }
 
 struct DataVersion {

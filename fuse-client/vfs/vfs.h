@@ -85,6 +85,7 @@ struct Caller {
   bool acknowledged = false;  // the Vfs's own: as in schema::Credentials
   uint64_t request = 0;       // of an open or create: the kernel's number for it (U6)
   bool lacksRights = false;   // groups and capabilities were not read: Vfs::openNeedsRights()
+  uint32_t onBehalfOf = 0;    // as in schema::Credentials
 
   void requireRights() const {
     // A missing group can grant access too, where the mode gives that group less than others.

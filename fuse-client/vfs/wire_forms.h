@@ -19,6 +19,7 @@ inline void toWire(const Caller& caller, schema::Credentials::Builder to) {
   to.setCapabilities(caller.capabilities);
   to.setProcess(caller.process);
   to.setAcknowledged(caller.acknowledged);
+  to.setOnBehalfOf(caller.onBehalfOf);
   auto count = kj::min(caller.groups.size(), kGroupsMax);
   auto groups = to.initGroups(count);
   for (size_t i = 0; i < count; ++i) groups.set(i, caller.groups[i]);
