@@ -188,12 +188,13 @@ interface Session {
   # All that has been answered to anybody before this call is on the disk. IO: what was answered at `made` is no more.
 
   applyInOrder @23 (commands :List(Ordered), keepTimes :Bool)
-      -> (err :T.Errno, outcomes :List(T.Errno), count :UInt64, index :UInt64, keep :Bool);
+      -> (err :T.Errno, outcomes :List(T.Errno), count :UInt64, index :UInt64, keep :Bool, batchMax :UInt32);
   # Commands whose outcome the sender knows, and has told its programs: it holds exclusively what they touch, or has made it by one
   # before. They are applied in this order, with their own times, and wait for nobody. At most kOrderedMax at once; the next call comes
   # after the answer. outcomes: empty if all are OK. STALE there: not applied, for the sender does not hold what it takes.
   # count, index: as of apply(). keep: the sender may keep what it knows of all that they touch (M), and is told before it changes.
   # keepTimes: if a restricted sender's command is too old to keep its time (A22), none is applied, and err is AGAIN.
+  # batchMax: if not 0, the leader is contended, and asks for no more commands than this in the next call.
   struct Ordered {
     command @0 :C.Command;
     grant @1 :UInt64;    # with a create: `exclusive` on the new inode, by this number; 0: none

@@ -54,6 +54,7 @@ enum class Feature : uint8_t {
   LOAD_LIMITS,
   ENFORCED_RETENTION,
   DEFAULT_QUOTAS,
+  EXPIRY_PACED_BY_DEPTH,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -90,6 +91,7 @@ constexpr uint32_t firstFormatWith(Feature feature) {
     case Feature::LOAD_LIMITS:
     case Feature::ENFORCED_RETENTION:
     case Feature::DEFAULT_QUOTAS:
+    case Feature::EXPIRY_PACED_BY_DEPTH:
       return 14;
   }
   return UINT32_MAX;
