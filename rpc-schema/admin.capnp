@@ -43,7 +43,13 @@ interface Admin {
     waiting @9 :Bool;
     sinceMs @10 :UInt64;     # of the clock on the wall, since 1970; after a restart of the name server: its start
     uid @11 :UInt32 = 0xffffffff;  # the default: unknown
+    session @12 :UInt64;     # 0 from an older name server
+    owner @13 :UInt64;       # within that session
   }
+  breakLocks @17 (holder :Lock, force :Bool, uid :UInt32) -> (err :T.Errno, evicted :Bool);
+  # Takes a file's locks from one owner (G16), named by ino, session, owner, flock and pid. uid: who asks, for the audit log.
+  # CHANGED: it holds none. NOT_SUP: its mount is too old. TIMED_OUT: its mount has not released them yet. force: in the last two cases,
+  # end the mount's session. evicted: the locks ended with the session.
   giveUpDisk @9 (store :Text) -> (err :T.Errno);
   # By name or uuid: the disk that it served last with is lost for good. Chains that wait for it go on with
   # the newest that is left, an older disk of that store among it. NO_ENT: there is no such store;

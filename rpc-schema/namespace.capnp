@@ -414,6 +414,7 @@ struct PastEntry {
   by @6 :UInt32;         # uid of who ended it
   process @7 :UInt32;    # that ended it; compare for equality only. 0: unknown
   temporary @8 :Bool;    # that process had created the name less than a minute before
+  movedTo @9 :Data;      # in versions(): the name that it got, "/a/b" from the scope's root; empty: unknown, or hidden from the caller
 }
 
 struct FileLock {
@@ -456,6 +457,9 @@ interface Callback {
   # Another name server is about to lead (M7). Answered when the kernel caches no names; it gets none for a few seconds. Only a hint.
   recallLocks @5 (ino :UInt64) -> ();
   # Answered at once; Session.returnLocks follows. It may overtake the answer to delegateLocks.
+  breakLocks @7 (holder :FileLock) -> ();
+  # If that owner holds a lock of the file that was taken by that pid, it loses all of them (G16). Answered at once; an unlock follows.
+  # Older clients do not know this call.
   report @6 (ino :UInt64, sequence :UInt64) -> (report :WriterReport);
   # Of a file that is held under that grant (G15). Absent: recall it instead. Older clients do not know this call.
   struct WriterReport {

@@ -57,6 +57,7 @@ class MethodTable {
     add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks", "load"});
     add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "blockPaths", "settle"});
     add<schema::Admin>(commands, {"giveUpDisk", "order", "discard", "dump", "backUp"});
+    add<schema::Admin>(servers, {"breakLocks"});  // it writes its own audit line
     add<schema::Admin::Dump>(servers, {"next"});
     add<schema::Group>(members, {"watch"});
     add<schema::Group>(servers, {"join", "introduce", "reserve"});
@@ -81,7 +82,7 @@ class MethodTable {
 
     // Dialers offer these to the name server that they have authenticated.
     add<schema::Callback>(servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover",
-                                    "recallLocks", "report"});
+                                    "recallLocks", "breakLocks", "report"});
     add<schema::NodeControl>(
         servers, {"remove", "inventory", "backups", "keepBackup", "intact", "extents", "trim"});
   }

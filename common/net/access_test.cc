@@ -54,6 +54,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "Security", "invite revoke status prepare close rotate phrase token rename"},
     {Access::SERVER, "Admin",
      "check namedBlocks blockUses blockPaths settle giveUpDisk order discard dump backUp"},
+    {Access::SERVER, "Admin", "breakLocks"},
     {Access::SERVER, "Dump", "next"},
     {Access::SERVER, "Group", "join remove lead finalize recover snapshot introduce reserve"},
     {Access::SERVER, "Snapshot", "next"},
@@ -66,7 +67,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "BlockReplica",
      "apply install inventory remove fetch synced reserve applySmall applyUpdates summary"},
     {Access::SERVER, "Callback",
-     "recall stillUsed viewChanged drop prepareHandover recallLocks report"},
+     "recall stillUsed viewChanged drop prepareHandover recallLocks breakLocks report"},
     {Access::SERVER, "NodeControl", "remove inventory backups keepBackup intact extents trim"},
 };
 

@@ -47,6 +47,7 @@ class SessionEvents final : public SessionListener {
     return recalls_.report(ino, sequence, results);
   }
   void recallLocks(InodeId ino) override { locks_.recall(ino); }
+  void breakLocks(const FileLock&) override {}
   kj::Promise<void> prepareHandover() override;
 
  private:

@@ -45,6 +45,7 @@ class SessionListener {
   virtual kj::Promise<void> report(InodeId ino, uint64_t sequence,
                                    schema::Callback::ReportResults::Builder results) = 0;
   virtual void recallLocks(InodeId ino) = 0;
+  virtual void breakLocks(const FileLock& holder) = 0;
   virtual std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos) = 0;
   virtual kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what) = 0;
   virtual kj::Promise<void> prepareHandover() = 0;

@@ -30,6 +30,7 @@ struct PastEntry {
   uint32_t process = 0;    // that ended it; compare for equality only. 0: unknown
   bool temporary = false;  // that process had created the name less than a minute before
   InodeId root = {};       // of the scope
+  std::string movedTo = {};  // "/a/b" from that root; empty: unknown, or hidden from the caller
 };
 
 struct KeepRule {

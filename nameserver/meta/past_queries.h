@@ -30,6 +30,7 @@ struct PastVersion {
   std::string path;
   meta::PastItem item;  // of its name, with the times and the ending of this version
   InodeAttr attr;
+  std::string movedTo = {};  // as in schema::PastEntry
 };
 
 struct PastPiece {

@@ -11,7 +11,8 @@ namespace {
 template <typename Results> void putEntries(const std::vector<PastVersion>& all, Results results) {
   auto list = results.initEntries(static_cast<unsigned>(all.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
-    auto& [path, item, attr] = all[i];
+    auto& [path, item, attr, movedTo] = all[i];
+    if (!movedTo.empty()) list[i].setMovedTo(meta::bytesOf(movedTo));
     list[i].setPath(meta::bytesOf(path));
     list[i].setDirectory(item.of.value);
     toWire(attr, list[i].initAttr());
