@@ -137,4 +137,8 @@ interface NodeControl {
   trim @6 (chainEpoch :UInt64, block :UInt64, to :Extent) -> (err :T.Errno);
   # To the head: all members cut the block to that length, a positive multiple of 4 KiB (R7). STALE: it no longer has that epoch and
   # version. CORRUPT: the last unit that would remain cannot be read. Older daemons know neither of these two calls.
+  sharers @7 (blocks :List(UInt64)) -> (err :T.Errno, sharers :List(Sharer));
+  # For at most kInventoryBlocksMax blocks, others that have units in common with them (B7): for each unit at least the nearest lower and
+  # the nearest higher id. Older daemons do not know this call.
+  struct Sharer { block @0 :UInt64; other @1 :UInt64; units @2 :Data; }  # units: a bitmap
 }

@@ -126,8 +126,9 @@ struct OffsiteChange {
 struct HoleCorrection { ino @0 :UInt64; row @1 :T.Row; }
 # Sets the holes of that row, if it still has this block and end. No time moves.
 
-struct SetQuota { directory @0 :UInt64; limit @1 :T.Usage; }
+struct SetQuota { directory @0 :UInt64; limit @1 :T.Usage; each @2 :Bool; }
 # Without any limit the quota is removed. NO_SPACE: kQuotasMax.
+# each: stamped; it is the default of the subdirectories (Q10). OVERFLOW: it has more than kQuotasMax entries. Ignored below format 14.
 
 struct SnapshotChange {
   directory @0 :UInt64;
@@ -198,6 +199,10 @@ struct SetKeeping {
   days @1 :UInt32;           # 0: nothing is kept
   minAge @2 :UInt32;         # seconds: what existed for less is kept only for the grace period
   inherit @3 :Bool;          # it has no rule of its own any more
+  # Ignored below format 14 (P9):
+  enforcement @4 :Enforcement;
+  admin @5 :Bool;            # stamped: the caller administers the cluster
+  enum Enforcement { unchanged @0; on @1; off @2; }
 }
 
 struct Expire {

@@ -224,8 +224,9 @@ interface Session {
   purge @28 (scope :PastScope, cursor :Data) -> (err :T.Errno, purged :UInt64, denied :UInt64, next :Data);
   # Forgets deleted files and old versions there; in pieces likewise. denied: those of other owners.
   keeping @29 (directory :UInt64, credentials :T.Credentials, set :C.SetKeeping)
-      -> (err :T.Errno, days :UInt32, minAge :UInt32, inherited :Bool, since :UInt64);
+      -> (err :T.Errno, days :UInt32, minAge :UInt32, inherited :Bool, since :UInt64, enforced :Bool, enforcedAbove :Bool);
   # The rule that holds there, after `set` if that is given. since: how far its past reaches back.
+  # enforced: that rule is (P9). enforcedAbove: that of a directory above this one is.
 
   lastUse @30 (ino :UInt64, sessions :List(UInt64), locked :List(UInt64))
       -> (err :T.Errno, path :Data, writer :Writer, lockPassed :Bool);
@@ -245,9 +246,9 @@ interface Session {
 
   usage @33 (directory :UInt64, settle :Bool) -> (err :T.Errno, usage :DirectoryUsage);
   # settle: first the leases below it are recalled, for a few seconds at most.
-  quotas @34 (directory :UInt64, credentials :T.Credentials, after :UInt64)
+  quotas @34 (directory :UInt64, credentials :T.Credentials, after :UInt64, defaults :Bool)
       -> (err :T.Errno, quotas :List(DirectoryUsage), next :UInt64);
-  # Those at and below the directory that the user can reach.
+  # Those at and below the directory that the user can reach. defaults: also directories that have only an eachLimit.
   setQuota @35 (credentials :T.Credentials, set :C.SetQuota) -> (err :T.Errno);
   reserve @36 (quota :UInt64, held :T.Usage, neededBytes :UInt64, wanted :T.Usage)
       -> (err :T.Errno, granted :T.Usage, tight :Bool, patienceMs :UInt32);
@@ -303,6 +304,9 @@ interface Session {
   # What the trash and old versions below the directory take, by owner; unless the user is an administrator, only the user's own.
   # One bounded piece of the sum; an empty `next`: the last. Older name servers do not know this call.
   struct OwnerUsage { uid @0 :UInt32; usage @1 :T.Usage; }
+
+  setDefaultQuota @47 (credentials :T.Credentials, set :C.SetQuota) -> (err :T.Errno);
+  # For each subdirectory without a quota of its own (Q10). Older name servers do not know this call.
 }
 
 struct LoadReport {
@@ -365,6 +369,8 @@ struct DirectorySettings {
   limit @0 :T.Usage;
   schedules @1 :List(SnapshotSchedule);
   unknownUpTo @2 :T.Time;  # if there are none: a directory created up to this time may have had some
+  eachLimit @3 :T.Usage;   # the default quota of its subdirectories
+  enforcedRule @4 :C.SetKeeping;  # absent: it has none
 }
 
 struct DirectoryUsage {
@@ -375,6 +381,8 @@ struct DirectoryUsage {
   complete @4 :Bool;     # false while an upgraded cluster is still counting (Q2)
   metadataBytes @5 :UInt64;       # both only if its own quota limits metadata (Q7)
   metadataLimitBytes @6 :UInt64;
+  isDefault @7 :Bool;    # `limit` is its parent's eachLimit
+  eachLimit @8 :T.Usage;
 }
 
 struct Snapshot {
@@ -394,7 +402,7 @@ struct Snapshot {
   identity @12 :UInt64;
 }
 
-struct SnapshotSchedule { everySec @0 :UInt32; keep @1 :UInt32; uid @2 :UInt32; }
+struct SnapshotSchedule { everySec @0 :UInt32; keep @1 :UInt32; uid @2 :UInt32; paused @3 :Bool; }
 
 struct PastScope {
   directory @0 :UInt64;

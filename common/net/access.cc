@@ -52,7 +52,7 @@ class MethodTable {
     add<schema::Session>(
         members, {"usage", "quotas", "setQuota", "reserve", "snapshots", "changeSnapshots", "diff",
                   "offsite", "changeOffsite", "settings", "takeOver", "listTrees", "applyInOrder",
-                  "appliedRequests", "historyUsage"});
+                  "appliedRequests", "historyUsage", "setDefaultQuota"});
     add<schema::Session>(clients, {"delegateLocks", "returnLocks"});
     add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks", "load"});
     add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "blockPaths", "settle"});
@@ -83,8 +83,8 @@ class MethodTable {
     // Dialers offer these to the name server that they have authenticated.
     add<schema::Callback>(servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover",
                                     "recallLocks", "breakLocks", "report"});
-    add<schema::NodeControl>(
-        servers, {"remove", "inventory", "backups", "keepBackup", "intact", "extents", "trim"});
+    add<schema::NodeControl>(servers, {"remove", "inventory", "backups", "keepBackup", "intact",
+                                       "extents", "trim", "sharers"});
   }
 
   const MethodEntry* find(uint64_t interfaceId, uint16_t methodId) const {

@@ -37,7 +37,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "NameServer", "attach died"},
     {Access::RESTRICTED, "Session", "usage quotas setQuota reserve snapshots changeSnapshots"},
     {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings takeOver listTrees"},
-    {Access::RESTRICTED, "Session", "applyInOrder appliedRequests historyUsage"},
+    {Access::RESTRICTED, "Session", "applyInOrder appliedRequests historyUsage setDefaultQuota"},
     {Access::RESTRICTED, "Session",
      "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
      "unpin "
@@ -68,7 +68,8 @@ constexpr RoleRow kRoleRows[] = {
      "apply install inventory remove fetch synced reserve applySmall applyUpdates summary"},
     {Access::SERVER, "Callback",
      "recall stillUsed viewChanged drop prepareHandover recallLocks breakLocks report"},
-    {Access::SERVER, "NodeControl", "remove inventory backups keepBackup intact extents trim"},
+    {Access::SERVER, "NodeControl",
+     "remove inventory backups keepBackup intact extents trim sharers"},
 };
 
 void collectInterfaces(capnp::Type type, std::map<uint64_t, capnp::InterfaceSchema>& found) {

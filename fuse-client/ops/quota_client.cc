@@ -8,7 +8,15 @@ namespace {
 DirectoryUsage usageOf(schema::DirectoryUsage::Reader r) {
   return {InodeId(r.getDirectory()), textOf(r.getPath()), fromWire(r.getUsed()),
           fromWire(r.getLimit()),    r.getComplete(),     r.getMetadataBytes(),
-          r.getMetadataLimitBytes()};
+          r.getMetadataLimitBytes(), r.getIsDefault(),    fromWire(r.getEachLimit())};
+}
+
+template <typename Request>
+Request withQuota(Request request, InodeId directory, Usage limit, const Caller& caller) {
+  toWire(caller, request.initCredentials());
+  request.initSet().setDirectory(directory.value);
+  toWire(limit, request.getSet().initLimit());
+  return request;
 }
 
 }  // namespace
@@ -29,10 +37,16 @@ kj::Promise<Outcome<DirectoryUsage>> QuotaClient::usage(InodeId directory, Fresh
 
 kj::Promise<Outcome<std::vector<DirectoryUsage>>> QuotaClient::list(InodeId directory,
                                                                     Caller caller) {
-  return soft_(listAll(directory, kj::mv(caller)));
+  return soft_(listAll(directory, kj::mv(caller), false));
 }
 
-Task<Outcome<std::vector<DirectoryUsage>>> QuotaClient::listAll(InodeId directory, Caller caller) {
+kj::Promise<Outcome<std::vector<DirectoryUsage>>> QuotaClient::listWithDefaults(InodeId directory,
+                                                                                Caller caller) {
+  return soft_(listAll(directory, kj::mv(caller), true));
+}
+
+Task<Outcome<std::vector<DirectoryUsage>>> QuotaClient::listAll(InodeId directory, Caller caller,
+                                                                bool defaults) {
   std::vector<DirectoryUsage> all;
   uint64_t after = 0;
   auto make = [&](schema::Session::Client& session) {
@@ -40,6 +54,7 @@ Task<Outcome<std::vector<DirectoryUsage>>> QuotaClient::listAll(InodeId director
     request.setDirectory(directory.value);
     toWire(caller, request.initCredentials());
     request.setAfter(after);
+    request.setDefaults(defaults);
     return request;
   };
   do {
@@ -74,13 +89,18 @@ Task<Outcome<Quotas::ByOwner>> QuotaClient::sumHistory(InodeId directory, Caller
 kj::Promise<Errno> QuotaClient::set(InodeId directory, Usage limit, Caller caller) {
   if (readOnly_) return Errno::RO_FS;
   auto make = [directory, limit, caller = kj::mv(caller)](schema::Session::Client& session) {
-    auto request = session.setQuotaRequest();
-    toWire(caller, request.initCredentials());
-    request.initSet().setDirectory(directory.value);
-    toWire(limit, request.getSet().initLimit());
-    return request;
+    return withQuota(session.setQuotaRequest(), directory, limit, caller);
   };
   return soft_(askChecked<schema::Session::SetQuotaResults>(metadata_, kj::mv(make)))
+      .then([](auto&& answer) { return answer.err(); });
+}
+
+kj::Promise<Errno> QuotaClient::setDefault(InodeId directory, Usage eachLimit, Caller caller) {
+  if (readOnly_) return Errno::RO_FS;
+  auto make = [directory, eachLimit, caller = kj::mv(caller)](schema::Session::Client& session) {
+    return withQuota(session.setDefaultQuotaRequest(), directory, eachLimit, caller);
+  };
+  return soft_(askChecked<schema::Session::SetDefaultQuotaResults>(metadata_, kj::mv(make)))
       .then([](auto&& answer) { return answer.err(); });
 }
 

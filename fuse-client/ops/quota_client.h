@@ -19,14 +19,18 @@ class QuotaClient final : public Quotas {
 
   kj::Promise<Outcome<DirectoryUsage>> usage(InodeId directory, Freshness freshness) override;
   kj::Promise<Outcome<std::vector<DirectoryUsage>>> list(InodeId directory, Caller caller) override;
+  kj::Promise<Outcome<std::vector<DirectoryUsage>>> listWithDefaults(InodeId directory,
+                                                                     Caller caller) override;
   kj::Promise<Outcome<ByOwner>> history(InodeId directory, Caller caller) override {
     return sumHistory(directory, kj::mv(caller));
   }
   kj::Promise<Errno> set(InodeId directory, Usage limit, Caller caller) override;
+  kj::Promise<Errno> setDefault(InodeId directory, Usage eachLimit, Caller caller) override;
   Task<Outcome<FsStat>> statfs(InodeId ino);  // as the Vfs's
 
  private:
-  Task<Outcome<std::vector<DirectoryUsage>>> listAll(InodeId directory, Caller caller);
+  Task<Outcome<std::vector<DirectoryUsage>>> listAll(InodeId directory, Caller caller,
+                                                     bool defaults);
   Task<Outcome<ByOwner>> sumHistory(InodeId directory, Caller caller);
 
   MetadataClient& metadata_;

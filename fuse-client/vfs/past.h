@@ -38,6 +38,8 @@ struct KeepRule {
   uint32_t minAgeSec = 0;  // what existed for less is kept only for the grace period
   bool inherited = false;  // from a directory above
   Time since = {};         // how far the past reaches back
+  std::optional<bool> enforced = {};  // by an administrator (P9); when setting, none: unchanged
+  bool enforcedAbove = false;         // in answers: the rule of a directory above is
 };
 
 class UserView {
@@ -90,6 +92,7 @@ class Past {
   virtual kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) = 0;
   // Answers what holds then. rule.inherited: its own rule goes (INVAL at the cluster's root). PERM: not its owner; or the cluster has no
   // past yet, and only the owner of its root may begin one. NO_SPACE: kKeepRulesMax.
+  // PERM too: it keeps more than an enforced rule above it; or it is enforced, and the caller is no administrator. NOT_SUP: format 14 is needed.
 
   virtual kj::Promise<Outcome<Attr>> reach(PastEntry entry) = 0;
   // As a lookup below `.snap`: counts.

@@ -19,6 +19,8 @@ struct DirectoryUsage {
   Usage limit;           // of its own quota; 0: none
   bool complete = true;  // false: an upgraded cluster is still counting, so `used` is too low
   uint64_t metadataBytes = 0, metadataLimitBytes = 0;  // 0 unless its own quota limits metadata
+  bool isDefault = false;                              // `limit` is its parent's eachLimit
+  Usage eachLimit = {};  // for each subdirectory without a quota of its own
 };
 
 inline bool exceeds(const Usage& used, const Usage& limit) {  // a limit of 0 is none
@@ -40,6 +42,9 @@ class Quotas {
   virtual kj::Promise<Outcome<std::vector<DirectoryUsage>>> list(InodeId directory,
                                                                  Caller caller) = 0;
   // The quotas at and below the directory that the user can reach, in no order.
+  virtual kj::Promise<Outcome<std::vector<DirectoryUsage>>> listWithDefaults(InodeId directory,
+                                                                             Caller caller) = 0;
+  // Also the directories that have only an eachLimit.
 
   using ByOwner = std::map<uint32_t, Usage>;  // by uid
   virtual kj::Promise<Outcome<ByOwner>> history(InodeId directory, Caller caller) = 0;
@@ -52,6 +57,8 @@ class Quotas {
   // PERM: not an administrator, who is root or the owner of the cluster's root directory, on an
   // unrestricted machine. INVAL: above kQuotaLimitMax. NO_SPACE: kQuotasMax. BUSY: clients did not
   // return their leases within 20 seconds.
+  virtual kj::Promise<Errno> setDefault(InodeId directory, Usage eachLimit, Caller caller) = 0;
+  // Likewise (Q10). OVERFLOW: the directory has more than kQuotasMax entries.
 };
 
 }  // namespace dfs

@@ -9,6 +9,7 @@
 
 #include "common/base/usage.h"
 #include "fuse-client/vfs/diff.h"
+#include "fuse-client/vfs/past.h"
 
 namespace dfs {
 
@@ -32,11 +33,14 @@ struct SnapshotSchedule {
   uint32_t everySec = 0;  // a directory has one schedule for each interval
   uint32_t keep = 0;      // its oldest snapshots beyond this number are removed
   uint32_t uid = 0;       // in answers: who set it
+  bool paused = false;    // in answers: an enforced retention rule forbids its snapshots
 };
 
 struct DirectorySettings {
   Usage limit;  // of its own quota; 0: none
   std::vector<SnapshotSchedule> schedules;
+  Usage eachLimit = {};  // the default quota of its subdirectories
+  std::optional<KeepRule> enforcedRule = {};
 };
 
 class SnapshotPin {
@@ -58,7 +62,8 @@ class Snapshots {
                                                     Caller caller, uint64_t identity = 0) = 0;
   // Has all that any client had acknowledged before the call, and is durable. For an administrator
   // an older format is raised if all name servers can read the new one.
-  // PERM: it takes the directory's owner, and an administrator where a quota applies to any of it.
+  // PERM: it takes the directory's owner, and an administrator where a quota or an enforced
+  // retention rule applies to any of it.
   // INVAL: no valid file name, or one that reads as a time. EXIST. OVERFLOW: kSnapshotsMax,
   // kSnapshotsPerDirectoryMax. NO_SPACE: less than a tenth of the cluster is free. BUSY: clients
   // did not return their leases within 20 seconds, or it is in a mirror that is being updated.

@@ -77,16 +77,18 @@ enum class MetaKey : uint64_t {
   COMPLETE_SINCE = 15,    // followed by a directory
   APPLIED_REQUESTS = 21,  // followed by an evicted session
   DATA_EPOCH = 22,
-  DATA_VERSION = 23,  // followed by a file
-  SPARE_INODES = 24,  // followed by a machine (two numbers) and the last number of a range
+  DATA_VERSION = 23,   // followed by a file
+  SPARE_INODES = 24,   // followed by a machine (two numbers) and the last number of a range
+  ENFORCED_RULE = 30,  // followed by a directory
 };
 enum class UsageKey : uint64_t {
-  SCAN = 1,         // -> the first inode that is not counted yet
-  TOTALS = 2,       // directory
-  QUOTA = 3,        // directory -> its limits
-  ORPHAN = 4,       // file without a name -> the quota that it lay under
-  EXTRAS = 5,       // ino -> its metadata of variable size
-  EXTRAS_SCAN = 6,  // -> the first inode whose extras may not be counted yet
+  SCAN = 1,           // -> the first inode that is not counted yet
+  TOTALS = 2,         // directory
+  QUOTA = 3,          // directory -> its limits
+  ORPHAN = 4,         // file without a name -> the quota that it lay under
+  EXTRAS = 5,         // ino -> its metadata of variable size
+  EXTRAS_SCAN = 6,    // -> the first inode whose extras may not be counted yet
+  DEFAULT_QUOTA = 7,  // directory -> the limits of its subdirectories
 };
 enum class SnapshotKey : uint64_t {
   SUMS = 1,

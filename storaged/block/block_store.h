@@ -162,6 +162,8 @@ class BlockStore {
   virtual kj::Promise<std::vector<SharedUnits>> sharing(BlockId block) = 0;
   // A selection of the blocks with which it shares units. Each unit that it shares with a lower id is
   // named with one such block, and likewise for higher ids. So copies made in order of ids keep all sharing.
+  virtual kj::Promise<std::vector<SharedUnits>> sharers(BlockId block) { return sharing(block); }
+  // The same, perhaps without digests, which need a read from the disk.
   virtual uint64_t position(BlockId block) = 0;
   // Reading blocks in this order takes the fewest seeks.
   virtual void finalizeFormat() = 0;

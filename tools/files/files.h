@@ -25,8 +25,10 @@ struct FileOptions {
   Time before;
   bool inherit = false;  // keep
   std::optional<uint32_t> days, minAgeSec;
+  bool enforce = false, unenforce = false;
 
   std::optional<uint64_t> bytesMax, inodesMax;  // quota; 0: no limit
+  bool each = false;                            // of each subdirectory
   bool exactBytes = false;                      // du
   bool byUser = false, ofHistory = false;
   uint32_t depth = 0;
@@ -36,7 +38,7 @@ struct FileOptions {
   bool dryRun = false;                     // snapshot restore
   std::optional<uint32_t> everySec, keep;  // schedule; keep 0 ends it, or without everySec all
 
-  bool setsRule() const { return inherit || days || minAgeSec; }
+  bool setsRule() const { return inherit || days || minAgeSec || enforce || unenforce; }
 };
 
 using FileStep = Task<void> (*)(Job& job, const FileOptions& options, Operand operand);
