@@ -65,6 +65,8 @@ struct Command {
     correctHoles @38 :List(HoleCorrection);  # at most kSparseRowsPerCommandMax (Q9)
     # from format 10 on
     changeOffsite @39 :OffsiteChange;
+    # from format 14 on
+    setLoadLimit @41 :LoadLimit;
   }
   precondition @40 :Precondition;  # ignored below format 11
 }
@@ -121,6 +123,17 @@ struct OffsiteChange {
     putBackupJob @5 :BackupJob;
     removeBackupJob @6 :BackupJob;  # by directory and name
   }
+}
+
+struct LoadLimit {
+  # As in common/base/load_limit.h. The command replaces the limit of that user or machine, or without rates removes it, and drops those
+  # that have expired by its time. INVAL: a field is out of bounds. OVERFLOW: kLoadLimitsMax.
+  uid @0 :UInt32 = 0xffffffff;
+  machine @1 :Data;
+  operations @2 :UInt64;
+  bytesRead @3 :UInt64;
+  bytesWritten @4 :UInt64;
+  untilSec @5 :Int64;
 }
 
 struct HoleCorrection { ino @0 :UInt64; row @1 :T.Row; }

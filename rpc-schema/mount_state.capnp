@@ -202,6 +202,7 @@ struct ClientState {
     outlivedSession @4 :Bool;
     failed @5 :Bool;           # U7
     request @6 :UInt64;        # only in the RecoveryTable: the kernel's, which opened it
+    uid @7 :UInt32 = 0xffffffff;  # who opened it; the default: unknown
   }
 
   struct LockOwner {

@@ -31,11 +31,12 @@ interface NameServer {
   attach @0 (session :UInt64, fresh :Bool, callback :Callback, host :Text, what :Text,
              version :UInt32, heard :T.Moment, remembers :UInt64, cluster :T.Uuid, names :Names,
              ownsDirectories :Bool, followsLeader :Bool, isCommand :Bool, reservesQuota :Bool,
-             chargesHoles :Bool, programVersion :Text, recoveries :UInt32, predictsRestrictions :Bool)
+             chargesHoles :Bool, programVersion :Text, recoveries :UInt32, predictsRestrictions :Bool,
+             obeysLimits :Bool)
       -> (err :T.Errno, attach :UInt64, session :Session, leaseMs :UInt32, claimsWanted :Bool,
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
-          takesOrdered :Bool, restrictions :T.Restrictions);
+          takesOrdered :Bool, restrictions :T.Restrictions, shares :LoadShares);
   # fresh: the id was never used; it is put into the log before the answer. Otherwise the session is
   # continued; STALE: it has ended, attach anew with another id (S3). NOT_LEADER: `leader` is a hint.
   # `attach` numbers this connection of the session: calls through older ones are dropped (G1).
@@ -59,6 +60,7 @@ interface NameServer {
   # recoveries: the crashes that this mount has survived; it may use what an earlier session did (U8).
   # predictsRestrictions: its predictions follow `restrictions` (A22). Otherwise a restricted client gets no takesOrdered.
   # restrictions: of the caller's machine, empty if it has none; absent: the caller has no key.
+  # obeysLimits: it keeps within `shares`, which are as in Session.renew.
 
   died @1 (session :UInt64) -> (err :T.Errno);
   # The process that had this session is no more, as its host has seen: the session ends now, as one that was silent for too long, and
@@ -76,13 +78,14 @@ interface Session {
   struct Claim { ino @0 :UInt64; sequence @1 :UInt64; lease @2 :Lease; pinned @3 :Bool; isNew @4 :Bool; }
   # isNew: made by applyInOrder(), and not answered yet: the inode may not be there.
 
-  renew @1 (stalledChain :UInt32, load :LoadReport) -> (err :T.Errno, leaseMs :UInt32, view :UInt64, now :T.Time, index :UInt64,
-                  drop :UInt64, room :Bool, activeMs :UInt64);
+  renew @1 (stalledChain :UInt32, load :LoadReport, sharesUsed :LoadShares) -> (err :T.Errno, leaseMs :UInt32, view :UInt64, now :T.Time, index :UInt64,
+                  drop :UInt64, room :Bool, activeMs :UInt64, shares :LoadShares);
   # stalledChain: one for which a request has waited for several seconds, or 0. activeMs: as in Moment.
   # The client counts its lease from when it sent this. STALE: the session has ended. now: as in attach.
   # index: of the moment, which has moved on. drop: the last that was sent; only who has handled it may go on answering from memory.
   # room: new names find some, also such as come later by applyInOrder().
   # load: since the last one; absent from older clients, and if that was less than half a second ago.
+  # shares: this client's part of each load limit; they replace the earlier ones. sharesUsed: in the time of `load`.
 
   lookup @2 (parent :UInt64, name :Data, saved :Bool, own :Bool, unconfirmed :Bool, listBelow :UInt32)
       -> (err :T.Errno, attr :T.Attr, isHeld :Bool, keep :Keep, grant :UInt64, rows :List(T.Row), view :UInt64,
@@ -307,6 +310,14 @@ interface Session {
 
   setDefaultQuota @47 (credentials :T.Credentials, set :C.SetQuota) -> (err :T.Errno);
   # For each subdirectory without a quota of its own (Q10). Older name servers do not know this call.
+
+  # Load limits, as in fuse-client/vfs/load_limits.h. Older name servers know neither call.
+
+  loadLimits @48 (credentials :T.Credentials)
+      -> (err :T.Errno, entries :List(LimitEntry), olderClients :List(OlderClient), now :T.Time);
+  struct LimitEntry { limit @0 :C.LoadLimit; hasClients @1 :Bool; }
+  struct OlderClient { machine @0 :Text; what @1 :Text; }
+  setLoadLimit @49 (credentials :T.Credentials, limit :C.LoadLimit, forSec :UInt32) -> (err :T.Errno);
 }
 
 struct LoadReport {
@@ -319,6 +330,17 @@ struct LoadReport {
     operations @2 :UInt64;
     bytesRead @3 :UInt64;
     bytesWritten @4 :UInt64;
+  }
+}
+
+struct LoadShares {
+  # As in common/base/load_limit.h.
+  shares @0 :List(Share);
+  struct Share {
+    uid @0 :UInt32;
+    operations @1 :Float64;
+    bytesRead @2 :Float64;
+    bytesWritten @3 :Float64;
   }
 }
 

@@ -53,6 +53,7 @@ class MethodTable {
         members, {"usage", "quotas", "setQuota", "reserve", "snapshots", "changeSnapshots", "diff",
                   "offsite", "changeOffsite", "settings", "takeOver", "listTrees", "applyInOrder",
                   "appliedRequests", "historyUsage", "setDefaultQuota"});
+    add<schema::Session>(members, {"loadLimits", "setLoadLimit"});
     add<schema::Session>(clients, {"delegateLocks", "returnLocks"});
     add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks", "load"});
     add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "blockPaths", "settle"});

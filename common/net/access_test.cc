@@ -38,6 +38,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "Session", "usage quotas setQuota reserve snapshots changeSnapshots"},
     {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings takeOver listTrees"},
     {Access::RESTRICTED, "Session", "applyInOrder appliedRequests historyUsage setDefaultQuota"},
+    {Access::RESTRICTED, "Session", "loadLimits setLoadLimit"},
     {Access::RESTRICTED, "Session",
      "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
      "unpin "

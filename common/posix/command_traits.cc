@@ -142,6 +142,7 @@ CommandTraits traitsOf(schema::Command::Do::Reader what) {
     case Do::SET_QUOTA:
     case Do::COLLECT_SNAPSHOTS:
     case Do::CHANGE_OFFSITE:
+    case Do::SET_LOAD_LIMIT:
       return {};
   }
   return {};

@@ -18,12 +18,22 @@ void fields(auto& io, Is<ClientRates> auto& s) {
   io("calls", s.calls);
   io("counts", s.counts);
   io("programs", s.programs);
+  io("obeysLimits", s.obeysLimits);
+}
+
+void fields(auto& io, Is<LimitRates> auto& s) {
+  io("uid", s.uid);
+  io("machine", s.machine);
+  io("operations", s.operations);
+  io("bytesRead", s.bytesRead);
+  io("bytesWritten", s.bytesWritten);
 }
 
 void fields(auto& io, Is<ClusterLoad> auto& s) {
   io(kSchemaKey, s.schema);
   io("clients", s.clients);
   io("omitted", s.omitted);
+  io("limits", s.limits);
 }
 
 template std::optional<ClusterLoad> tryParse(const std::string& json);

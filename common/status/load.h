@@ -21,12 +21,20 @@ struct ClientRates {
   double calls = 0;     // to the name server, which counts these itself
   bool counts = false;  // false: it is too old to report `programs`
   std::vector<ProgramRates> programs;
+  bool obeysLimits = false;
+};
+
+struct LimitRates {
+  std::optional<uint32_t> uid;  // none: it is a machine's
+  std::string machine;
+  uint64_t operations = 0, bytesRead = 0, bytesWritten = 0;  // 0: not limited
 };
 
 struct ClusterLoad {
   uint32_t schema = kSchema;
-  std::vector<ClientRates> clients;  // those that are busy or do not count; the busiest first
+  std::vector<ClientRates> clients;  // those that are busy or too old; the busiest first
   uint64_t omitted = 0;              // further ones
+  std::vector<LimitRates> limits = {};
 };
 
 std::string toJson(const ClusterLoad& load);

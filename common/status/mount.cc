@@ -47,6 +47,7 @@ void fields(auto& io, Is<PendingRequest> auto& s) {
   io("inode", s.inode);
   io("ms", s.ms);
   io.optional("lockHolder", s.lockHolder);
+  io.when(s.limited, "limited", s.limited);
 }
 
 void fields(auto& io, Is<Mount> auto& s) {

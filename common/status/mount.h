@@ -47,6 +47,7 @@ struct PendingRequest {
   int64_t thread = 0;
   uint64_t inode = 0, ms = 0;
   std::optional<LockHolder> lockHolder = {};  // only under kLockHoldersName, for the asker's own
+  bool limited = false;                       // a load limit delays it
 };
 
 inline constexpr const char* kAllRequests = "all";

@@ -23,10 +23,13 @@ class Appends {
     return kj::defer([this]() { --restsExpected_; });
   }
   bool expectsRest() const { return restsExpected_ > 0; }
+  void setDelayed(bool delayed) { isDelayed_ = delayed; }  // as Vfs::setWriteDelayed()
+  bool isDelayed() const { return isDelayed_; }
 
  private:
   uint64_t count_ = 0;
   uint32_t restsExpected_ = 0;
+  bool isDelayed_ = false;
   Signal arrived_;
 };
 

@@ -59,6 +59,7 @@ class FileTable {
     uint64_t era;  // in which it was opened
     bool direct;   // Vfs::Opened::direct
     uint64_t request = 0;   // Caller::request
+    uint32_t uid = kUnknownUid;  // who opened it
     bool isOwners = false;  // or root's; known only if the file had the error of a crash
   };
   uint64_t newHandleNumber();  // for directories too
@@ -75,6 +76,7 @@ class FileTable {
   bool hasFailedHandle(const File& file) const;
   bool failsSomeReads(File& file) const;  // through such a handle, or by U10
   size_t handleCount() const { return handles_.size(); }
+  bool hasSeveralUsers(const File& file) const;  // among its handles, or it may have
 
   // --- writes
   void noteWriting(File& file);  // a write has begun

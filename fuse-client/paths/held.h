@@ -25,6 +25,8 @@ class TreeHost final : private kj::TaskSet::ErrorHandler {
   Env& env() { return env_; }
   Vfs& vfs() { return vfs_; }
   void count(uint32_t uid, const LoadCounts& counts) { vfs_.countLoad(uid, program_, counts); }
+  bool isOverLimit(uint32_t uid, const LoadCounts& kinds);  // of those that are not 0
+  Task<void> awaitLimit(uint32_t uid, LoadCounts kinds);    // for what was counted until now
 
   template <typename T> kj::Promise<T> toTheEnd(kj::Promise<T> work) {
     // It goes on when the promise is dropped, and its result is dropped then.

@@ -61,6 +61,10 @@ class Tree {
   Vfs& vfs() const { return host_->vfs(); }
   const Caller& caller() const { return caller_; }
   void countOperation() const { host_->count(caller_.uid, {.operations = 1}); }
+  bool isOverLimit() const { return !defersLimit_ && host_->isOverLimit(caller_.uid, {1}); }
+  Task<void> awaitLimit() const { return host_->awaitLimit(caller_.uid, {1}); }
+  void deferLimit() { defersLimit_ = true; }
+  // For work that others may wait for: its operations count, but only the user's other trees wait.
 
   // --- paths: names with "/" between them, from the root. One that ends in "/" names no file.
   bool hidesHistory() const { return hidesHistory_; }
@@ -115,6 +119,7 @@ class Tree {
   LinkPolicy links_ = caller_.uid == 0 ? LinkPolicy::SAME_OWNER : LinkPolicy::ALL;
   std::optional<HeldInode> root_;  // none: that of the Vfs
   bool hidesHistory_ = false;
+  bool defersLimit_ = false;
 };
 
 }  // namespace dfs

@@ -265,6 +265,8 @@ struct VfsOptions {
 using FileHandle = uint64_t;  // an open file; never 0
 using DirHandle = uint64_t;
 
+class LoadLimits;
+class LoadThrottle;
 class Offsite;
 class Past;
 class Quotas;
@@ -429,6 +431,7 @@ class Vfs {
   // link(), and from a rename() of anything that has some.
   virtual Snapshots& snapshots() { KJ_UNIMPLEMENTED("this file system has no snapshots"); }
   virtual Offsite& offsite() { KJ_UNIMPLEMENTED("this file system has no mirrors"); }
+  virtual LoadLimits& loadLimits() { KJ_UNIMPLEMENTED("this file system has no load limits"); }
 
   // --- the mount
   virtual void setKernel(KernelCaches& kernel) = 0;  // once its features are known
@@ -451,6 +454,12 @@ class Vfs {
   virtual StateTransfer& transfer() { KJ_FAIL_REQUIRE("this file system cannot be remounted"); }
   virtual void countLoad(uint32_t /*uid*/, std::string_view /*program*/, const LoadCounts&) {}
   // For `dfs top`. Only the users of a Vfs know on whose behalf they call it.
+  virtual const LoadThrottle* throttle() { return nullptr; }
+  // How long they have to wait for what they have counted. Null: no load limit applies at the moment.
+  virtual bool isContended(InodeId /*file*/) { return true; }
+  // Several users have it open, its lease is being recalled, or this client waits for its pages or its lock in the kernel.
+  virtual void setWriteDelayed(InodeId /*file*/, bool /*delayed*/) {}
+  // A WRITE has arrived and is not passed on yet. It may be the rest of an append, for which the lease is kept.
   virtual std::string describe() = 0;
   // JSON: what it waits for and has asked others so far, for `dfs stats`.
 };

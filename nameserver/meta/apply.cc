@@ -11,6 +11,7 @@
 #include "nameserver/meta/access.h"
 #include "nameserver/meta/directory_settings.h"
 #include "nameserver/meta/holders.h"
+#include "nameserver/meta/load_limits.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/preconditions.h"
 #include "nameserver/meta/preimages.h"
@@ -120,6 +121,8 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
       return applyCorrectHoles(c, what.getCorrectHoles());
     case Do::CHANGE_OFFSITE:
       return applyOffsiteChange(c, what.getChangeOffsite());
+    case Do::SET_LOAD_LIMIT:
+      return setLoadLimit(c.store, dfs::fromWire(what.getSetLoadLimit()), c.now);
   }
   KJ_FAIL_REQUIRE("the log holds a command that this version does not know",
                   (unsigned)what.which());

@@ -79,6 +79,7 @@ enum class MetaKey : uint64_t {
   DATA_EPOCH = 22,
   DATA_VERSION = 23,   // followed by a file
   SPARE_INODES = 24,   // followed by a machine (two numbers) and the last number of a range
+  LOAD_LIMITS = 25,
   ENFORCED_RULE = 30,  // followed by a directory
 };
 enum class UsageKey : uint64_t {

@@ -201,7 +201,8 @@ TEST(Security, NoRoleCanSendTheNameServersOwnCommands) {
                                              "changeSnapshots",
                                              "collectSnapshots",
                                              "correctHoles",
-                                             "changeOffsite"};
+                                             "changeOffsite",
+                                             "setLoadLimit"};
   for (auto field : capnp::Schema::from<schema::Command::Do>().getUnionFields()) {
     std::string name = field.getProto().getName();
     ASSERT_EQ(ofClients.count(name) + ofTheLeader.count(name), 1) << name << " has no row";

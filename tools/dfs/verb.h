@@ -56,6 +56,7 @@ void addMirror(Tool& tool);
 void addSync(Tool& tool);
 void addStats(Tool& tool);
 void addTop(Tool& tool);
+void addLimit(Tool& tool);
 void addBench(Tool& tool);
 void addWhy(Tool& tool);
 void addLocks(Tool& tool);

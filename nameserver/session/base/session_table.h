@@ -43,6 +43,7 @@ struct LiveSession {
   bool isCommand = false;
   bool reservesQuota = false;
   bool chargesHoles = false;
+  bool obeysLimits = false;
   std::string programVersion;
   uint32_t recoveries = 0;
   bool delaysNames = false;

@@ -1,0 +1,39 @@
+#pragma once
+// Lists and changes the cluster's load limits (docs/design/load.md).
+//
+// Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
+// All calls: PERM unless the caller is an administrator (quotas.h). NOT_SUP: the name servers are
+// too old, or for a change the metadata format is.
+
+#include "common/base/load_limit.h"
+#include "fuse-client/vfs/vfs.h"
+
+namespace dfs {
+
+struct LimitListing {
+  struct Entry {
+    LoadLimit limit;
+    bool hasClients = true;  // false: it names a machine that has no session
+  };
+  struct OlderClient {
+    std::string machine;
+    std::string what;  // its mount point or command
+  };
+
+  std::vector<Entry> entries;             // in force: users by uid, then machines by name
+  std::vector<OlderClient> olderClients;  // that obey no limit; a bounded number
+  Time now;                               // the cluster's clock
+};
+
+class LoadLimits {
+ public:
+  virtual ~LoadLimits() noexcept(false) = default;
+
+  virtual kj::Promise<Outcome<LimitListing>> list(Caller caller) = 0;
+  virtual kj::Promise<Errno> set(LoadLimit limit, uint32_t forSec, Caller caller) = 0;
+  // Replaces the limit of that user or machine; without rates, removes it if there is one.
+  // forSec: 0 is for good; limit.untilSec is ignored. Raises the format if all name servers can read
+  // the new one. INVAL: not LoadLimit::isValid(). OVERFLOW: kLoadLimitsMax.
+};
+
+}  // namespace dfs

@@ -1,0 +1,16 @@
+#pragma once
+// The stored load limits. Persisted: one record under MetaKey::LOAD_LIMITS, absent if there are none.
+//
+// Thread: the loop's.
+
+#include "common/base/load_limit.h"
+#include "nameserver/meta/store.h"
+
+namespace dfs::meta {
+
+std::vector<LoadLimit> loadLimitsAt(Store& store, Time now);
+// Those that have not expired: users by uid, then machines by name.
+
+Errno setLoadLimit(Store& store, const LoadLimit& limit, Time now);  // as in command.capnp
+
+}  // namespace dfs::meta
