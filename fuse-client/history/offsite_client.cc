@@ -39,8 +39,7 @@ Task<Outcome<std::vector<PathSettings>>> OffsiteClient::askSettings(InodeId dire
     if (!page.ok()) co_return page.err();
     for (auto one : page->getDirectories()) {
       all.push_back({fromWire(one.getSettings()), textOf(one.getPath()), std::nullopt});
-      auto rule = one.getKeepRule();
-      if (one.hasKeepRule()) all.back().keepRule = KeepRule{rule.getDays(), rule.getMinAge()};
+      if (one.hasKeepRule()) all.back().keepRule = fromWire(one.getKeepRule());
     }
     after = page->getNext();
   } while (after != 0);

@@ -98,11 +98,16 @@ Task<Outcome<KeepRule>> askKeeping(MetadataClient& metadata, InodeId directory,
         to.setDays(set->days);
         to.setMinAge(set->minAgeSec);
         to.setInherit(set->inherited);
+        using Enforcement = schema::SetKeeping::Enforcement;
+        if (set->enforced) to.setEnforcement(*set->enforced ? Enforcement::ON : Enforcement::OFF);
         return request;
       });
   if (!answer.ok()) co_return answer.err();
-  co_return KeepRule{answer->getDays(), answer->getMinAge(), answer->getInherited(),
-                     timeOfNanos(answer->getSince())};
+  // An older name server ignores the request.
+  if (set && set->enforced.value_or(false) && !answer->getEnforced()) co_return Errno::NOT_SUP;
+  co_return KeepRule{answer->getDays(),      answer->getMinAge(),
+                     answer->getInherited(), timeOfNanos(answer->getSince()),
+                     answer->getEnforced(),  answer->getEnforcedAbove()};
 }
 
 }  // namespace dfs

@@ -19,7 +19,8 @@ SnapshotInfo snapshotOf(schema::Snapshot::Reader r) {
 
 std::vector<SnapshotSchedule> schedulesOf(capnp::List<schema::SnapshotSchedule>::Reader list) {
   std::vector<SnapshotSchedule> all;
-  for (auto one : list) all.push_back({one.getEverySec(), one.getKeep(), one.getUid()});
+  for (auto one : list)
+    all.push_back({one.getEverySec(), one.getKeep(), one.getUid(), one.getPaused()});
   return all;
 }
 
@@ -46,8 +47,17 @@ kj::Promise<Errno> errorOfChange(kj::Promise<Outcome<SnapshotInfo>> changed) {
 
 }  // namespace
 
+KeepRule fromWire(schema::SetKeeping::Reader from) {
+  return {.days = from.getDays(),
+          .minAgeSec = from.getMinAge(),
+          .enforced = from.getEnforcement() == schema::SetKeeping::Enforcement::ON};
+}
+
 DirectorySettings fromWire(schema::DirectorySettings::Reader from) {
-  return {fromWire(from.getLimit()), schedulesOf(from.getSchedules())};
+  DirectorySettings settings{fromWire(from.getLimit()), schedulesOf(from.getSchedules()),
+                             fromWire(from.getEachLimit())};
+  if (from.hasEnforcedRule()) settings.enforcedRule = fromWire(from.getEnforcedRule());
+  return settings;
 }
 
 Task<Outcome<std::vector<SnapshotInfo>>> askSnapshots(MetadataClient& metadata, InodeId directory,

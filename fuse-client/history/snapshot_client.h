@@ -13,6 +13,7 @@ Task<Outcome<std::vector<SnapshotInfo>>> askSnapshots(MetadataClient& metadata, 
                                                       std::optional<Caller> below);
 // As Snapshots::below(), or without a caller as Snapshots::visibleIn().
 
+KeepRule fromWire(schema::SetKeeping::Reader from);
 DirectorySettings fromWire(schema::DirectorySettings::Reader from);
 
 class SnapshotClient final : public Snapshots {

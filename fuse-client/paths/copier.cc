@@ -104,7 +104,11 @@ Task<Errno> Copier::settle(Attr from, Attr made) {
 Task<Outcome<HeldInode>> Copier::emptyDirectory(Attr from, Spot to) {
   auto mode = co_await permissions(from, *to.directory);
   if (!mode.ok()) co_return mode.err();
-  co_return co_await tree_.makeDirectory(to, *mode | S_IRWXU | (from.mode & S_ISVTX));
+  auto made = co_await tree_.makeDirectory(to, *mode | S_IRWXU | (from.mode & S_ISVTX));
+  if (made.ok() && options_.preserve && tree_.isPast(from))
+    co_await overrides_.restore(to.directory->ino, (*made)->ino, vfs_.past().origin(from.ino),
+                                from.btime);
+  co_return kj::mv(made);
 }
 
 Task<Errno> Copier::directory(HeldInode from, Spot to, std::string path) {

@@ -5,6 +5,7 @@
 
 #include "common/async/waiting.h"
 #include "fuse-client/paths/descent.h"
+#include "fuse-client/paths/quota_overrides.h"
 #include "fuse-client/paths/version_reader.h"
 
 #include <map>
@@ -54,6 +55,7 @@ class Copier {
   Descent& descent_;
   TreeObserver& observer_;
   std::map<InodeId, Links> links_;  // by identity()
+  QuotaOverrides overrides_{tree_};
 };
 
 }  // namespace dfs

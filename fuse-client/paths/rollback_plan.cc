@@ -78,6 +78,7 @@ class RollbackPlanner {
   TreeObserver& observer_;
   RollbackPlan plan_;
   std::set<InodeId> quotas_;     // in the target
+  bool hasLimits_ = false;       // these, or default quotas
   std::set<InodeId> claimed_;    // matching files that have several names today
   std::set<InodeId> comesBack_;  // inodes of the snapshot that will have a copy
   std::set<uint32_t> affectedUsers_;  // owners of what is removed or replaced
@@ -345,7 +346,7 @@ Task<Errno> RollbackPlanner::checkTarget(HeldInode from, HeldInode to) {
 
 Task<Errno> RollbackPlanner::checkQuotas(HeldInode from, HeldInode to) {
   auto space = co_await vfs_.statfs(to->ino);
-  if (!space.ok() || (!space->quota && quotas_.empty())) co_return space.err();
+  if (!space.ok() || (!space->quota && !hasLimits_)) co_return space.err();
   co_return co_await checkSnapshotFits(tree_, from, to);
 }
 
@@ -354,9 +355,12 @@ Task<Outcome<RollbackPlan>> RollbackPlanner::run(HeldInode from, Present to) {
   if (to) {
     auto err = co_await checkTarget(from, *to);
     if (err != Errno::OK) co_return err;
-    auto quotas = co_await vfs_.quotas().list((*to)->ino, tree_.caller());
+    auto quotas = co_await vfs_.quotas().listWithDefaults((*to)->ino, tree_.caller());
     if (!quotas.ok()) co_return quotas.err();
-    for (auto& quota : *quotas) quotas_.insert(quota.directory);
+    hasLimits_ = !quotas->empty();
+    for (auto& quota : *quotas) {
+      if (!quota.limit.isZero()) quotas_.insert(quota.directory);
+    }
   }
   treeOwner_ = from->uid;
   RollbackStep above;

@@ -17,6 +17,10 @@ std::string describeLimit(Usage limit) {
   return limit.inodes == 0 ? bytes : bytes + ", " + inodes;
 }
 
+bool hasNoSettings(const DirectorySettings& of) {
+  return of.limit.isZero() && of.eachLimit.isZero() && of.schedules.empty() && !of.enforcedRule;
+}
+
 }  // namespace
 
 void SettingsRestorer::note(const Successor& directory, const std::string& what, Mode mode,
@@ -41,7 +45,7 @@ Task<Errno> SettingsRestorer::restore(Successor directory, Mode mode) {
   auto& vfs = tree_.vfs();
   auto old =
       co_await vfs.snapshots().settingsOf(directory.former, directory.formerCreated, vfs.root());
-  if (!old.ok() || (old->limit.isZero() && old->schedules.empty())) co_return old.err();
+  if (!old.ok() || hasNoSettings(*old)) co_return old.err();
   Outcome<DirectorySettings> now = DirectorySettings();
   if (directory.ino) now = co_await vfs.snapshots().settingsOf(directory.ino, Time(), vfs.root());
   if (!now.ok()) co_return now.err();
@@ -50,6 +54,19 @@ Task<Errno> SettingsRestorer::restore(Successor directory, Mode mode) {
     if (mode == Mode::APPLY)
       err = co_await vfs.quotas().set(directory.ino, old->limit, tree_.caller());
     note(directory, "quota (" + describeLimit(old->limit) + ")", mode, err, "dfs quota set");
+  }
+  if (!old->eachLimit.isZero() && now->eachLimit.isZero()) {
+    if (mode == Mode::APPLY)
+      err = co_await vfs.quotas().setDefault(directory.ino, old->eachLimit, tree_.caller());
+    note(directory, "quota for each subdirectory (" + describeLimit(old->eachLimit) + ")", mode,
+         err, "dfs quota set --each");
+  }
+  if (old->enforcedRule && !now->enforcedRule) {
+    Outcome<KeepRule> set = KeepRule();
+    if (mode == Mode::APPLY)
+      set = co_await vfs.past().keep(directory.ino, *old->enforcedRule, tree_.caller());
+    note(directory, "enforced retention (" + std::to_string(old->enforcedRule->days) + " days)",
+         mode, set.err(), "dfs keep --enforce");
   }
   for (auto& one : old->schedules) {
     if (std::ranges::count(now->schedules, one.everySec, &SnapshotSchedule::everySec) > 0) continue;

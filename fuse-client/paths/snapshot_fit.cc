@@ -3,6 +3,7 @@
 #include "fuse-client/paths/descent.h"
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/quotas.h"
+#include "fuse-client/vfs/snapshots.h"
 
 #include <map>
 #include <set>
@@ -13,8 +14,12 @@ namespace {
 class SnapshotSizer {
  public:
   SnapshotSizer(Tree& tree, const std::vector<DirectoryUsage>& quotas)
-      : past_(tree.vfs().past()), descent_(tree, silent_) {
-    for (auto& quota : quotas) limits_["/" + quota.path] = quota.limit;
+      : vfs_(tree.vfs()), past_(tree.vfs().past()), descent_(tree, silent_) {
+    for (auto& quota : quotas) {
+      if (!quota.limit.isZero()) limits_["/" + quota.path] = quota.limit;
+      if (!quota.eachLimit.isZero())
+        defaults_[quota.path.empty() ? "" : "/" + quota.path] = quota.eachLimit;
+    }
   }
 
   Task<Errno> add(HeldInode inode, std::string path, std::string quota) {
@@ -26,6 +31,13 @@ class SnapshotSizer {
     }
     total_.inodes += !path.empty();
     auto before = total_;
+    auto inherited = defaults_.find(path.substr(0, path.rfind('/')));
+    if (!path.empty() && !limits_.contains(path) && inherited != defaults_.end()) {
+      // It will be created, and limited as by QuotaOverrides.
+      auto old =
+          co_await vfs_.snapshots().settingsOf(past_.origin(inode->ino), inode->btime, vfs_.root());
+      limits_[path] = old.ok() && !old->limit.isZero() ? old->limit : inherited->second;
+    }
     if (limits_.contains(path)) quota = path;
     auto visit = [this, &quota](const TreeEntry& entry,
                                 const std::string& inner) -> kj::Promise<Errno> {
@@ -38,10 +50,11 @@ class SnapshotSizer {
   Usage total() const { return total_; }
 
  private:
+  Vfs& vfs_;
   Past& past_;
   TreeObserver silent_;
   Descent descent_;
-  std::map<std::string, Usage> limits_;
+  std::map<std::string, Usage> limits_, defaults_;
   std::set<std::pair<std::string, InodeId>> linked_;
   Usage total_;
 };
@@ -68,7 +81,7 @@ Task<Errno> checkEnclosingQuotas(Tree& tree, HeldInode directory, Usage removed,
 }  // namespace
 
 Task<Errno> checkSnapshotFits(Tree& tree, HeldInode from, HeldInode to) {
-  auto inner = co_await tree.vfs().quotas().list(to->ino, tree.caller());
+  auto inner = co_await tree.vfs().quotas().listWithDefaults(to->ino, tree.caller());
   if (!inner.ok()) co_return inner.err();
   SnapshotSizer sizer(tree, *inner);
   auto err = co_await sizer.add(from, "", "");

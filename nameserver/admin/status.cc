@@ -91,14 +91,14 @@ status::SecuritySummary describeSecurity(const View& view, const GroupFacts& gro
   return {.mode = view.roster.mode, .exposed = view.roster.mode != SecurityMode::CLOSED && !local};
 }
 
-status::History describeHistory(PastQueries past) {
+status::History describeHistory(PastQueries past, const OldDataMeter& meter) {
   auto sums = past.sums();
   auto root = past.rule(kRootInode);
   return {.begun = sums.rules != 0,
           .days = root.ok() ? root->days : 0U,
           .rules = sums.rules,
           .entries = sums.entries,
-          .bytes = sums.bytes};
+          .bytes = meter.ofHistory(sums.bytes)};
 }
 
 status::Quotas describeQuotas(const QuotaSummary& quotas) {
@@ -328,7 +328,7 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
                                    .damagedFiles = blocks_.damage.damagedFiles(),
                                    .badBlocks = bad,
                                    .lostBlocks = lost},
-          .history = describeHistory(queries_.past()),
+          .history = describeHistory(queries_.past(), sessions_.oldData()),
           .quotas = describeQuotas(sessions_.quotaSummary()),
           .snapshots = describeSnapshots(sessions_.snapshotSummary()),
           .mirrors = describeMirrors(offsite),
@@ -354,7 +354,8 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_reclaim_blocks", "Freed blocks not yet deleted", counts.reclaimBlocks);
   auto past = queries_.past().sums();
   gauge("dfs_nameserver_past_entries", "Entries and versions kept in history", past.entries);
-  gauge("dfs_nameserver_past_bytes", "Bytes of deleted files and old versions", past.bytes);
+  gauge("dfs_nameserver_past_bytes", "Bytes of deleted files and old versions",
+        sessions_.oldData().ofHistory(past.bytes));
   auto quotas = sessions_.quotaSummary();
   gauge("dfs_nameserver_quotas", "Directories with a quota", quotas.count);
   gauge("dfs_nameserver_quotas_full", "Quotas with 95 % or more of a limit used", quotas.full);

@@ -76,6 +76,7 @@ Inode addNew(Context& c, schema::Create::Reader r, InodeId ino, const Inode& par
   auto acls = inheritAcls(c.store, parent, r.getUmask(), inode);
   c.store.addInode(inode);
   putAcls(c.store, ino, acls);
+  if (inode.directory()) followParentDefault(c.store, inode);
   return inode;
 }
 
@@ -146,6 +147,7 @@ Errno applyCreate(Context& c, schema::Create::Reader r, Answer& out) {
   bool directory = r.getKind() == Kind::DIRECTORY;
   if (directory && parent->nlink >= kDirectoryLinksMax) return Errno::MANY_LINKS;
   refusal = mayGrow(c, parent->ino, {0, 1});
+  if (refusal == Errno::OK && directory) refusal = mayAddDirectory(c, *parent);
   if (refusal != Errno::OK) return refusal;
   InodeId wanted(r.getIno());
   auto ino = r.getReplayed() ? checkReplayedNumber(c.store, wanted) : checkInodeNumber(c, wanted);

@@ -2,7 +2,8 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/versions.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/enforced_rules.h"
+#include "nameserver/meta/quota_records.h"
 #include "nameserver/meta/record_bytes.h"
 #include "nameserver/meta/snapshot_holds.h"
 
@@ -10,6 +11,7 @@ namespace dfs::meta {
 namespace {
 
 constexpr size_t kSavedSchedulesMax = 32;  // bounds the size of a record
+constexpr uint8_t kExtendedSettings = 2;   // the version with a default quota and an enforced rule
 
 struct SettingsSummary {
   uint32_t count = 0;
@@ -31,12 +33,18 @@ void changeSettingsSummary(Store& store, uint32_t added, Time unknownUpTo) {
 }
 
 DirectorySettings currentSettings(Store& store, InodeId directory) {
-  return {quotaOn(store, directory).value_or(Quota()).limit, schedulesOn(store, directory), {}};
+  DirectorySettings settings{ownLimit(store, directory),
+                             schedulesOn(store, directory),
+                             {},
+                             defaultLimit(store, directory)};
+  if (isEnforced(store, directory))
+    settings.enforcedRule = store.read<KeepRecord>(Table::KEEP, key(directory.value));
+  return settings;
 }
 
 void dropOldestSettings(Store& store) {
   auto oldest = store.from(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, 1));
-  auto created = Reader(oldest->value()).time();
+  auto created = Reader(oldest->value(), kExtendedSettings).time();
   store.erase(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, keyNumber(oldest->key(), 1)));
   markSettingsUnknown(store, created);
 }
@@ -50,9 +58,13 @@ std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory) {
   if (KJ_ASSERT_NONNULL(store.cluster()).raisedFormat == firstFormatWith(Feature::SNAPSHOTS))
     return std::nullopt;
   KJ_IF_MAYBE(value, store.get(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.value))) {
-    Reader r(*value);
+    Reader r(*value, kExtendedSettings);
     r.time();
     DirectorySettings saved{{r.u64(), r.u64()}, {}, {}};
+    if ((*value)[0] == kExtendedSettings) {
+      saved.eachLimit = {r.u64(), r.u64()};
+      if (r.u8() != 0) saved.enforcedRule = KeepRecord{r.u32(), r.u32()};
+    }
     while (!r.atEnd()) saved.schedules.push_back({directory, r.u32(), r.u32(), {r.u32()}});
     return saved;
   }
@@ -67,18 +79,23 @@ std::vector<InodeId> directoriesWithSettings(Store& store, InodeId after, size_t
   std::vector<InodeId> found;
   while (found.size() < max && after.value != UINT64_MAX) {
     auto rules = store.keysAbove(Table::KEEP, after.value, 1);
-    after = InodeId(std::min({nextIn(Table::USAGE, UsageKey::QUOTA),
-                              nextIn(Table::SNAPSHOT, SnapshotKey::SCHEDULE),
-                              rules.empty() ? UINT64_MAX : rules[0]}));
+    after = InodeId(std::min(
+        {nextIn(Table::USAGE, UsageKey::QUOTA), nextIn(Table::USAGE, UsageKey::DEFAULT_QUOTA),
+         nextIn(Table::SNAPSHOT, SnapshotKey::SCHEDULE), rules.empty() ? UINT64_MAX : rules[0]}));
     if (after.value != UINT64_MAX) found.push_back(after);
   }
   return found;
 }
 
+bool isPaused(Store& store, const ScheduleRecord& schedule) {
+  return !schedule.owner.admin && touchesEnforcedRule(store, schedule.directory);
+}
+
 void saveSettings(Store& store, const Inode& directory) {
   if (!supportsHolds(store)) return;
   auto settings = currentSettings(store, directory.ino);
-  if (settings.limit.isZero() && settings.schedules.empty()) return;
+  bool isExtended = !settings.eachLimit.isZero() || settings.enforcedRule;
+  if (settings.limit.isZero() && settings.schedules.empty() && !isExtended) return;
   if (settings.schedules.size() > kSavedSchedulesMax)
     return markSettingsUnknown(store, directory.btime);
   if (settingsSummary(store).count < kRemovedSettingsMax) {
@@ -86,8 +103,12 @@ void saveSettings(Store& store, const Inode& directory) {
   } else {
     dropOldestSettings(store);
   }
-  Writer w;
+  Writer w(isExtended ? kExtendedSettings : kVersion);
   w.time(directory.btime).u64(settings.limit.bytes).u64(settings.limit.inodes);
+  auto& rule = settings.enforcedRule;
+  if (isExtended)
+    w.u64(settings.eachLimit.bytes).u64(settings.eachLimit.inodes).u8(rule.has_value());
+  if (rule) w.u32(rule->days).u32(rule->minAgeSec);
   for (auto& one : settings.schedules) w.u32(one.everySec).u32(one.keep).u32(one.owner.uid);
   store.put(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.ino.value), w.done());
 }

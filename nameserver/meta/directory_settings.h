@@ -1,6 +1,6 @@
 #pragma once
-// The quota and schedules of a directory, kept after its removal so that a restore can set them
-// again (F8). PERSISTED from format 8 on: see README.md.
+// The quotas, schedules and enforced rule of a directory, kept after its removal so that a restore
+// can set them again (F8). PERSISTED from format 8 on: see README.md.
 //
 // Thread: the loop's. Functions of the store alone; results are copies.
 // Invariant: at most kRemovedSettingsMax are kept; those of the oldest directories go first.
@@ -13,6 +13,8 @@ struct DirectorySettings {
   Usage limit;
   std::vector<ScheduleRecord> schedules;  // only everySec, keep and owner.uid are kept
   Time unknownUpTo;  // if there are none: a directory created up to this time may have had some
+  Usage eachLimit = {};
+  std::optional<KeepRecord> enforcedRule = {};  // without wholeSince
 };
 
 std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory);
@@ -20,6 +22,8 @@ std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory);
 
 std::vector<InodeId> directoriesWithSettings(Store& store, InodeId after, size_t max);
 // Those with a quota, a schedule or a retention rule, in order. Some may have been removed.
+
+bool isPaused(Store& store, const ScheduleRecord& schedule);  // by an enforced rule (P9)
 
 void saveSettings(Store& store, const Inode& directory);  // before its removal ends them
 void markSettingsUnknown(Store& store, Time createdUpTo);

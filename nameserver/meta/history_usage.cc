@@ -34,7 +34,8 @@ bool freesInode(Store& store, const PastItem& item, const Inode& inode) {
   return inode.nlink == 0 && holderOf(store, item.ino).value().until == item.until;
 }
 
-Outcome<HistoryUsagePiece> historyUsage(Store& store, InodeId top, Bytes cursor) {
+Outcome<HistoryUsagePiece> historyUsage(Store& store, InodeId top, Bytes cursor,
+                                        const std::map<InodeId, uint64_t>& sharedBytes) {
   if (cursor.size() != 0 && cursor.size() != kExpiryKeyBytes) return Errno::INVAL;
   HistoryUsagePiece piece;
   std::map<InodeId, bool> below{{top, true}};
@@ -51,7 +52,9 @@ Outcome<HistoryUsagePiece> historyUsage(Store& store, InodeId top, Bytes cursor)
       continue;
     auto inode = heldInode(store, item->ino);
     auto& sum = piece.owners[inode.uid];
-    sum = sum + Usage{freesInode(store, *item, inode) ? inode.allocated : 0, 1};
+    auto bytes = freesInode(store, *item, inode) ? inode.allocated : 0;
+    if (sharedBytes.contains(item->ino)) bytes -= std::min(bytes, sharedBytes.at(item->ino));
+    sum = sum + Usage{bytes, 1};
   }
   return piece;
 }

@@ -18,7 +18,9 @@ struct HistoryUsagePiece {
   std::string next;                  // the cursor of the next piece; empty: this is the last
 };
 
-Outcome<HistoryUsagePiece> historyUsage(Store& store, InodeId top, Bytes cursor);
+Outcome<HistoryUsagePiece> historyUsage(Store& store, InodeId top, Bytes cursor,
+                                        const std::map<InodeId, uint64_t>& sharedBytes);
 // Of the entries below that directory, among a bounded number of all. INVAL: it is no such cursor.
+// sharedBytes: what is left out of each file, because it counts elsewhere.
 
 }  // namespace dfs::meta

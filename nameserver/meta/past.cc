@@ -11,6 +11,14 @@ std::optional<Key<3>> removalKey(const PastItem& item) {
   return key(item.process, item.until, item.ino.value);
 }
 
+Rule withinEnforced(Store& store, const Rule& rule, EnforcerCache* cache) {
+  if (rule.days == 0 || rule.directory == kRootInode) return rule;
+  auto enforcer = enforcerOf(store, rule.directory, cache);
+  if (!enforcer) return rule;
+  Rule limit{store.read<KeepRecord>(Table::KEEP, key(enforcer.value)), enforcer};
+  return keepsMore(rule, limit) ? limit : rule;
+}
+
 }  // namespace
 
 PastItem PastItem::decode(Bytes key, Bytes value) {
@@ -97,10 +105,11 @@ Inode heldInode(Store& store, InodeId ino) {
   return KJ_REQUIRE_NONNULL(store.anyInode(ino), "an entry without an inode", ino);
 }
 
-Rule ruleOf(Store& store, InodeId directory) {
+Rule ruleOf(Store& store, InodeId directory, EnforcerCache* cache) {
   if (store.past().rules > 1) {  // most clusters have only the root's
     for (auto at : Ancestors(store, directory)) {
-      if (auto rule = store.find<KeepRecord>(Table::KEEP, key(at.value))) return {*rule, at};
+      if (auto rule = store.find<KeepRecord>(Table::KEEP, key(at.value)))
+        return withinEnforced(store, {*rule, at}, cache);
     }
   }
   return {store.read<KeepRecord>(Table::KEEP, key(kRootInode.value)), kRootInode};
@@ -119,6 +128,7 @@ void putRule(Store& store, const Rule& rule) {
 
 void eraseRule(Store& store, InodeId directory) {
   if (!store.erase(Table::KEEP, key(directory.value))) return;
+  setEnforced(store, directory, false);
   store.changePast([](PastSums& sums) { sums.rules -= 1; });
 }
 

@@ -9,6 +9,7 @@
 //   2. The inode that an entry holds is there. A kept inode has an entry, no name, and is no orphan.
 //   3. The directory or file that an entry is of may be gone: then nobody finds it, and it expires.
 
+#include "nameserver/meta/enforced_rules.h"
 #include "nameserver/meta/store.h"
 
 #include <kj/function.h>
@@ -67,8 +68,9 @@ struct Rule : KeepRecord {
     return days != 0 && until - since >= minAgeSec * kNanosPerSec;
   }
 };
-Rule ruleOf(Store& store, InodeId directory);
+Rule ruleOf(Store& store, InodeId directory, EnforcerCache* cache = nullptr);
 // Its own, or the nearest above; the root's if it is gone. Of 0 days in a cluster without a past.
+// If that keeps more than an enforced rule above it, the enforced one (P9).
 Rule ruleOfContents(Store& store, InodeId file);
 void putRule(Store& store, const Rule& rule);
 void eraseRule(Store& store, InodeId directory);  // there or not

@@ -7,6 +7,7 @@
 #include "common/posix/file_time.h"
 #include "nameserver/meta/age_clock.h"
 #include "nameserver/meta/ancestors.h"
+#include "nameserver/meta/history_usage.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
 #include "nameserver/meta/permission_saving.h"
@@ -27,9 +28,9 @@ struct Head {
   }
 };
 
-uint64_t retentionOf(Store& store, InodeId queue) {
+uint64_t retentionOf(Store& store, InodeId queue, EnforcerCache* cache = nullptr) {
   constexpr uint64_t kNanosPerDay = 86'400 * kNanosPerSec;
-  auto kept = ruleOf(store, InodeId(queue.value % kGraceQueue)).days * kNanosPerDay;
+  auto kept = ruleOf(store, InodeId(queue.value % kGraceQueue), cache).days * kNanosPerDay;
   return queue.value >= kGraceQueue ? std::min(kept, graceNanos(store)) : kept;
 }
 
@@ -43,6 +44,7 @@ class Queues {
   }
 
   bool empty() const { return heads_.empty(); }
+  Rule ruleIn(InodeId directory) { return ruleOf(store_, directory, &enforcers_); }
   Head take() { return heads_.extract(heads_.begin()).value(); }
 
   void look(InodeId queue) {
@@ -56,7 +58,7 @@ class Queues {
   bool isOver(InodeId queue, uint64_t until) {
     if (early_) return true;
     auto ended = trusted(sums_, until);
-    return ended + retentionOf(store_, queue) + clock_.uncountedAfter(ended) <= now_;
+    return ended + retentionOf(store_, queue, &enforcers_) + clock_.uncountedAfter(ended) <= now_;
   }
 
  private:
@@ -73,6 +75,7 @@ class Queues {
   const uint64_t now_;
   const bool early_;
   std::set<Head> heads_;
+  EnforcerCache enforcers_;
 };
 
 bool clockWasWrong(Store& store, uint64_t now) {
@@ -110,8 +113,8 @@ void endGrace(Context& c, Queues& queues, const PastItem& item, const Rule& rule
 }
 
 void expireOne(Context& c, Queues& queues, const PastItem& item) {
-  auto rule =
-      item.cookie == kCookieHead ? ruleOfContents(c.store, item.of) : ruleOf(c.store, item.of);
+  auto directory = directoryOfEntry(c.store, item);
+  auto rule = directory ? queues.ruleIn(directory) : Rule();
   if (item.inGrace()) return endGrace(c, queues, item, rule);
   if (auto longer = longerQueue(c.store, queues, item, rule)) return requeue(c.store, item, longer);
   auto sums = c.store.past();

@@ -108,6 +108,37 @@ Inode takeContents(Context& c, Inode& file, const std::vector<IndexedRow>& rows,
   return version;
 }
 
+bool leavesEnforced(Store& store, schema::SetKeeping::Reader r) {
+  using Enforcement = schema::SetKeeping::Enforcement;
+  if (r.getInherit() || !store.supports(Feature::ENFORCED_RETENTION)) return false;
+  if (r.getEnforcement() != Enforcement::UNCHANGED) return r.getEnforcement() == Enforcement::ON;
+  return isEnforced(store, InodeId(r.getDirectory()));
+}
+
+bool maySetRule(Context& c, schema::SetKeeping::Reader r, const Inode& directory) {
+  if (leavesEnforced(c.store, r)) return r.getAdmin();
+  if (isEnforced(c.store, directory.ino) ? !r.getAdmin() : !c.caller.owns(directory)) return false;
+  auto enforcer = enforcerAbove(c.store, directory.ino);
+  return !enforcer || r.getInherit() ||
+         !keepsMore({r.getDays(), r.getMinAge()}, ruleOf(c.store, enforcer));
+}
+
+uint64_t wholeSinceUnder(Context& c, const Rule& rule) {
+  return rule.days == 0 ? timeOf(c) : rule.wholeSince;
+}
+
+void updateOverriddenRules(Context& c, InodeId enforcer) {
+  // They may apply again, and their history then reaches only as far as the enforced rule's.
+  auto since = wholeSinceUnder(c, ruleOf(c.store, enforcer));
+  EnforcerCache cache;
+  for (auto number : c.store.keysAbove(Table::KEEP, 0, c.store.past().rules)) {
+    Rule own{c.store.read<KeepRecord>(Table::KEEP, key(number)), InodeId(number)};
+    if (ruleOf(c.store, own.directory, &cache).directory != enforcer) continue;
+    own.wholeSince = std::max(own.wholeSince, since);
+    putRule(c.store, own);
+  }
+}
+
 }  // namespace
 
 Outcome<bool> checkKeeping(Context& c, schema::SetKeeping::Reader r) {
@@ -116,11 +147,11 @@ Outcome<bool> checkKeeping(Context& c, schema::SetKeeping::Reader r) {
   if (r.getDays() > kKeepDaysMax || (r.getInherit() && directory->ino == kRootInode))
     return Errno::INVAL;
   auto rules = c.store.past().rules;
-  if (!c.caller.owns(*directory)) return Errno::PERM;
+  if (!maySetRule(c, r, *directory)) return Errno::PERM;
   if (rules == 0 && !c.caller.owns(heldInode(c.store, kRootInode))) return Errno::PERM;
   bool isNew = !r.getInherit() && !c.store.has(Table::KEEP, key(r.getDirectory()));
   if (isNew && !hasRoomForRule(c)) return Errno::NO_SPACE;
-  return rules != 0 || (isNew && r.getDays() != 0);
+  return rules != 0 || (isNew && r.getDays() != 0) || leavesEnforced(c.store, r);
 }
 
 uint64_t historyTime(Context& c) {
@@ -205,14 +236,15 @@ Errno applySetKeeping(Context& c, schema::SetKeeping::Reader r) {
   auto changes = checkKeeping(c, r);
   if (!changes.ok() || !*changes) return changes.err();
   InodeId directory(r.getDirectory());
+  if (isEnforced(c.store, directory)) updateOverriddenRules(c, directory);
   if (r.getInherit()) {
     eraseRule(c.store, directory);
     return Errno::OK;
   }
   if (c.store.past().rules == 0) beginPast(c, 0, kKeepMinAgeSec);
-  auto before = ruleOf(c.store, directory);
-  auto wholeSince = before.days == 0 ? timeOf(c) : before.wholeSince;
+  auto wholeSince = wholeSinceUnder(c, ruleOf(c.store, directory));
   putRule(c.store, {{r.getDays(), r.getMinAge(), wholeSince}, directory});
+  setEnforced(c.store, directory, leavesEnforced(c.store, r));
   return Errno::OK;
 }
 

@@ -4,7 +4,6 @@
 #include "common/cluster/versions.h"
 #include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/offsite_table.h"
-#include "nameserver/meta/record_bytes.h"
 
 namespace dfs::meta {
 namespace {
@@ -45,23 +44,38 @@ InodeId chargedDirectory(Store& store, const Inode& inode) {
   return InodeId(store.number(Table::USAGE, key(UsageKey::ORPHAN, inode.ino.value)));
 }
 
+Quota quotaWith(Store& store, InodeId directory, Usage limit) {
+  auto totals = totalsOf(store, directory);
+  Quota quota{directory, limit, totals.usage};
+  if (store.supports(Feature::METADATA_QUOTAS)) limitMetadata(quota, totals.metadataBytes());
+  return quota;
+}
+
+Errno mayTakeDefault(Context& c, const Inode& moved, InodeId to) {
+  if (!moved.directory() || !hasDefaultQuota(c.store, to) ||
+      !ownLimit(c.store, moved.ino).isZero() || mirrorOver(c.store, to))
+    return Errno::OK;
+  if (totalsOf(c.store, moved.ino).hardLinks != 0 && !hasQuotaRecord(c.store, moved.ino))
+    return Errno::X_DEV;
+  auto quota = quotaWith(c.store, moved.ino, defaultLimit(c.store, to));
+  if (!quota.ceiling().covers(quota.used)) return Errno::QUOTA;
+  return mayAddDirectory(c, KJ_ASSERT_NONNULL(c.store.inode(to)));
+}
+
 }  // namespace
 
 bool hasQuotas(Store& store) {
-  return store.hasAny(Table::USAGE, key(UsageKey::QUOTA));
+  return store.hasAny(Table::USAGE, key(UsageKey::QUOTA)) ||
+         store.hasAny(Table::USAGE, key(UsageKey::DEFAULT_QUOTA));
 }
 
 std::optional<Quota> quotaOn(Store& store, InodeId directory) {
-  KJ_IF_MAYBE(value, store.get(Table::USAGE, key(UsageKey::QUOTA, directory.value))) {
-    Reader r(*value);
-    Usage limit{r.u64(), r.u64()};
-    r.end();
-    auto totals = totalsOf(store, directory);
-    Quota quota{directory, limit, totals.usage};
-    if (store.supports(Feature::METADATA_QUOTAS)) limitMetadata(quota, totals.metadataBytes());
-    return quota;
-  }
-  return std::nullopt;
+  if (!hasQuotaRecord(store, directory)) return std::nullopt;
+  if (auto own = ownLimit(store, directory); !own.isZero()) return quotaWith(store, directory, own);
+  auto parent = store.inode(directory).orDefault(Inode()).parent;
+  auto quota = quotaWith(store, directory, defaultLimit(store, parent));
+  quota.isDefault = true;
+  return quota;
 }
 
 std::vector<Quota> quotasAfter(Store& store, InodeId directory, size_t max) {
@@ -99,6 +113,19 @@ std::vector<Quota> quotasEntered(Store& store, InodeId from, InodeId to) {
   return entered;
 }
 
+bool touchesQuota(Store& store, InodeId directory) {
+  if (!quotasOver(store, directory).empty()) return true;
+  return std::ranges::any_of(directoriesWithLimits(store, InodeId(), SIZE_MAX), [&](InodeId one) {
+    bool setsLimit = !ownLimit(store, one).isZero() || hasDefaultQuota(store, one);
+    return setsLimit && store.within(one, directory);
+  });
+}
+
+bool changesOwnQuota(Store& store, const Inode& moved, InodeId from, InodeId to) {
+  return moved.directory() && hasDefaultQuota(store, from) != hasDefaultQuota(store, to) &&
+         ownLimit(store, moved.ino).isZero();
+}
+
 Totals totalsWith(Store& store, const Inode& inode) {
   bool isLinked = !inode.directory() && inode.nlink > 1;
   return totalsOf(store, inode.ino) +
@@ -107,6 +134,12 @@ Totals totalsWith(Store& store, const Inode& inode) {
 
 Errno mayGrow(Context& c, InodeId ino, Usage growth) {
   return c.acknowledged ? Errno::OK : fitsAll(c, quotasOver(c.store, ino), growth);
+}
+
+Errno mayAddDirectory(Context& c, const Inode& parent) {
+  // Acknowledged work is not exempt: nobody gets a lease on such a parent.
+  bool isFull = parent.nlink >= kQuotasMax + 2 && hasDefaultQuota(c.store, parent.ino);
+  return isFull ? Errno::QUOTA : Errno::OK;
 }
 
 uint64_t xattrGrowth(Store& store, InodeId ino, std::string_view name, size_t valueBytes) {
@@ -131,8 +164,9 @@ Errno mayLink(Context& c, const Inode& inode, InodeId to) {
 }
 
 Errno mayMove(Context& c, const Inode& inode, InodeId from, InodeId to, const Inode* displaced) {
-  if (c.acknowledged || from == to || nearestQuota(c.store, from) == nearestQuota(c.store, to))
-    return Errno::OK;
+  if (c.acknowledged || from == to) return Errno::OK;
+  if (auto refusal = mayTakeDefault(c, inode, to); refusal != Errno::OK) return refusal;
+  if (nearestQuota(c.store, from) == nearestQuota(c.store, to)) return Errno::OK;
   auto moved = totalsWith(c.store, inode);
   // No hard link leads out of a directory with a quota of its own.
   if (moved.hardLinks != 0 && !quotaOn(c.store, inode.ino)) return Errno::X_DEV;
@@ -143,7 +177,7 @@ Errno mayMove(Context& c, const Inode& inode, InodeId from, InodeId to, const In
 }
 
 void noteOrphanQuota(Store& store, const Inode& orphan, InodeId directory) {
-  if (orphan.directory()) store.eraseIfThere(Table::USAGE, key(UsageKey::QUOTA, orphan.ino.value));
+  if (orphan.directory()) eraseLimits(store, orphan.ino);
   if (orphan.kind != Kind::FILE) return;
   if (auto quota = nearestQuota(store, directory))
     store.put(Table::USAGE, key(UsageKey::ORPHAN, orphan.ino.value), encodeNumber(quota.value));
@@ -154,16 +188,9 @@ Errno applySetQuota(Context& c, schema::SetQuota::Reader r) {
   if (!directory.ok()) return directory.err();
   auto limit = fromWire(r.getLimit());
   if (!Usage{kQuotaLimitMax, kQuotaLimitMax}.covers(limit)) return Errno::INVAL;
-  auto k = key(UsageKey::QUOTA, r.getDirectory());
-  if (limit.isZero()) {
-    c.store.eraseIfThere(Table::USAGE, k);
-    return Errno::OK;
-  }
-  if (!c.store.has(Table::USAGE, k) &&
-      c.store.count(Table::USAGE, key(UsageKey::QUOTA), kQuotasMax) == kQuotasMax)
-    return Errno::NO_SPACE;
-  c.store.put(Table::USAGE, k, Writer().u64(limit.bytes).u64(limit.inodes).done());
-  return Errno::OK;
+  if (r.getEach() && c.store.supports(Feature::DEFAULT_QUOTAS))
+    return setDefaultLimit(c.store, directory->ino, limit);
+  return setOwnLimit(c.store, *directory, limit);
 }
 
 }  // namespace dfs::meta

@@ -1,10 +1,11 @@
 #pragma once
-// Directory quotas: their records, and the refusals of commands that would exceed one (Q3).
+// Directory quotas: which apply, and the refusals of commands that would exceed one (Q3).
 // PERSISTED: see README.md.
 //
 // Thread: the loop's. Functions of the store alone; results are copies.
 
 #include "nameserver/meta/context.h"
+#include "nameserver/meta/quota_records.h"
 #include "nameserver/meta/usage.h"
 
 #include <optional>
@@ -18,6 +19,7 @@ struct Quota {
   uint64_t metadataBytes = 0;
   uint64_t metadataLimitBytes = 0;     // 0: none (Q7)
   Usage metadataCeiling = kUnlimited;  // as far as that limit lets the tree grow
+  bool isDefault = false;              // `limit` is the default of its parent (Q10)
 
   Usage ceiling() const {
     return metadataCeiling.atMost({limit.bytes == 0 ? kUnlimited.bytes : limit.bytes,
@@ -29,7 +31,7 @@ struct Quota {
   Usage room() const { return ceiling().less(used); }
 };
 
-bool hasQuotas(Store& store);
+bool hasQuotas(Store& store);  // or defaults
 std::optional<Quota> quotaOn(Store& store, InodeId directory);
 std::vector<Quota> quotasAfter(Store& store, InodeId directory, size_t max);  // by inode number
 std::vector<Quota> quotasOver(Store& store, InodeId ino);
@@ -37,11 +39,15 @@ std::vector<Quota> quotasOver(Store& store, InodeId ino);
 InodeId nearestQuota(Store& store, InodeId ino);  // of these; 0: none
 std::vector<Quota> quotasEntered(Store& store, InodeId from, InodeId to);
 // Those over `to` and not over `from`, which may be 0.
+bool touchesQuota(Store& store, InodeId directory);  // one applies to some of its tree, or will
+bool changesOwnQuota(Store& store, const Inode& moved, InodeId from, InodeId to);
+// It is a directory that gains or loses a default quota by that move.
 Totals totalsWith(Store& store, const Inode& inode);  // it, and all below it
 uint64_t xattrGrowth(Store& store, InodeId ino, std::string_view name, size_t valueBytes);
 
 // These answer QUOTA, or X_DEV for hard links that would cross the border of one.
 Errno mayGrow(Context& c, InodeId ino, Usage growth);
+Errno mayAddDirectory(Context& c, const Inode& parent);
 Errno maySetXattr(Context& c, const Inode& inode, std::string_view name, size_t valueBytes);
 Errno mayLink(Context& c, const Inode& inode, InodeId to);
 Errno mayMove(Context& c, const Inode& inode, InodeId from, InodeId to, const Inode* displaced);

@@ -85,6 +85,7 @@ void move(Context& c, Ends& e, Bytes toName, Answer& out) {
     e.to().nlink += 1;
     savePermissionsAtMove(c, e.source, e.to().ino);
     e.source.parent = e.to().ino;
+    followParentDefault(c.store, e.source);
   }
   stampChange(e.source, c.now);
   c.store.putInode(e.source);
@@ -108,12 +109,14 @@ void exchangeNames(Context& c, Ends& e, Inode& target, Bytes fromName, Bytes toN
     e.to().nlink += 1;
     savePermissionsAtMove(c, e.source, e.to().ino);
     e.source.parent = e.to().ino;
+    followParentDefault(c.store, e.source);
   }
   if (target.directory()) {
     e.to().nlink -= 1;
     e.from().nlink += 1;
     savePermissionsAtMove(c, target, e.from().ino);
     target.parent = e.from().ino;
+    followParentDefault(c.store, target);
   }
   stampChange(e.source, c.now);
   stampChange(target, c.now);

@@ -1,6 +1,7 @@
 // Creating, removing, holding and scheduling snapshots. None of them touches a file.
 
 #include "common/base/limits.h"
+#include "nameserver/meta/enforced_rules.h"
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/permission_saving.h"
@@ -23,18 +24,12 @@ uint32_t limitFor(SnapshotChange::Reader r, uint32_t max) {
   return r.getAdmin() ? max : max / kUsersShare;
 }
 
-bool touchesQuota(Store& store, InodeId directory) {
-  for (auto& quota : quotasAfter(store, InodeId(), kQuotasMax)) {
-    if (store.within(quota.directory, directory)) return true;
-  }
-  return !quotasOver(store, directory).empty();
-}
-
 Errno mayTakeSnapshots(Context& c, SnapshotChange::Reader r) {
   // What snapshots hold counts against no quota, so they would be a way around one.
   auto directory = searchDirectory(c, InodeId(r.getDirectory()));
   if (!directory.ok() || r.getAdmin()) return directory.err();
-  bool may = c.caller.owns(*directory) && !touchesQuota(c.store, directory->ino);
+  bool may = c.caller.owns(*directory) && !touchesQuota(c.store, directory->ino) &&
+             !touchesEnforcedRule(c.store, directory->ino);
   return may ? Errno::OK : Errno::PERM;
 }
 

@@ -400,7 +400,9 @@ class RestrictedSession final : public schema::Session::Server {
                  [directory](Confinement& c) { return c.list(directory); });
   }
   kj::Promise<void> quotas(QuotasContext context) override {
-    return listBelow(context, inner_.quotasRequest());
+    auto request = inner_.quotasRequest();
+    request.setDefaults(context.getParams().getDefaults());
+    return listBelow(context, kj::mv(request));
   }
   kj::Promise<void> historyUsage(HistoryUsageContext context) override {
     auto params = context.getParams();
@@ -415,6 +417,9 @@ class RestrictedSession final : public schema::Session::Server {
   }
 
   kj::Promise<void> setQuota(SetQuotaContext context) override { return forbid(context); }
+  kj::Promise<void> setDefaultQuota(SetDefaultQuotaContext context) override {
+    return forbid(context);
+  }
   kj::Promise<void> offsite(OffsiteContext context) override { return forbid(context); }
   kj::Promise<void> changeOffsite(ChangeOffsiteContext context) override { return forbid(context); }
   kj::Promise<void> settings(SettingsContext context) override { return forbid(context); }

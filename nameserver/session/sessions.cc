@@ -51,9 +51,13 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       locks_(clock_, queries, replicator, table_, grace_, holders_, pins_),
       ledger_(clock_, queries, table_, pins_),
       quotaAdmission_(env, queries, barrier_, ledger_),
-      quotas_(env, queries, stamper_, barrier_, ledger_, quotaAdmission_, treeRequests_),
+      oldData_(clock_, queries,
+               [&env, &cluster](std::vector<BlockId> blocks) -> kj::Promise<Sharers> {
+                 return askSharers(env, cluster, kj::mv(blocks));
+               }),
+      quotas_(env, queries, stamper_, barrier_, ledger_, quotaAdmission_, treeRequests_, oldData_),
       snapshots_(env, queries, cluster, stamper_, barrier_, treeRequests_, caches_.watches(),
-                 tasks_),
+                 oldData_, tasks_),
       offsite_(queries, stamper_, table_, barrier_, treeRequests_),
       snapshotFence_(env, queries, cluster),
       restoredBlocks_(env, queries, cluster),
@@ -61,7 +65,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
              quotaAdmission_),
       tails_(env, queries, replicator, cluster, table_, leases_.table()),
       reaper_(env, queries, replicator, cluster, stamper_, table_, grace_, pins_, leases_),
-      freeSpace_(env, queries, replicator, cluster, grace_, quotas_, tails_, reaper_),
+      freeSpace_(env, queries, replicator, cluster, grace_, quotas_, tails_, reaper_, oldData_),
       lifecycle_(clock_, queries, replicator, cluster, stamper_, table_, holders_, leases_,
                  caches_),
       recovery_(clock_, queries, replicator, table_, grace_, pins_, leases_, locks_),
@@ -72,7 +76,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       blockMaps_(queries, replicator, grace_, pins_, leases_, caches_, barrier_, snapshotFence_,
                  grants_),
       history_(queries, replicator, stamper_, table_, grace_, leases_, barrier_, restoredBlocks_,
-               caches_.watches()),
+               caches_.watches(), treeRequests_),
       admission_(queries, replicator, table_, pins_, leases_, barrier_, quotaAdmission_,
                  restoredBlocks_),
       proposer_(queries, replicator, stamper_, table_, holders_, leases_, barrier_, quotaAdmission_,
@@ -137,6 +141,7 @@ void Sessions::startBackgroundWork(uint64_t predecessorMs) {
   tasks_.add(freeSpace_.expireHistory());
   tasks_.add(repeat([this]() { return quotas_.countSome(); }));
   tasks_.add(repeat([this]() { return snapshots_.measureSome(); }));
+  tasks_.add(repeat([this]() { return oldData_.scanSome(); }));
   tasks_.add(repeat([this]() { return snapshots_.takeScheduled(); }));
   tasks_.add(repeat([this]() { return snapshots_.collectSome(); }));
   tasks_.add(repeat([this]() { return snapshots_.expirePins(); }));
@@ -235,6 +240,7 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE_CONFIRMED(usage, Usage, quotas_)
   DFS_ROUTE_CONFIRMED(quotas, Quotas, quotas_)
   DFS_ROUTE_CONFIRMED(setQuota, SetQuota, quotas_)
+  DFS_ROUTE_CONFIRMED(setDefaultQuota, SetDefaultQuota, quotas_)
   DFS_ROUTE_CONFIRMED(reserve, Reserve, quotas_)
   DFS_ROUTE_CONFIRMED(historyUsage, HistoryUsage, quotas_)
   DFS_ROUTE_CONFIRMED(snapshots, Snapshots, snapshots_)

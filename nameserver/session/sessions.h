@@ -63,6 +63,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   std::vector<HealthSentence> health();
   const LoadTotals& loadTotals() const { return loadTotals_; }
   uint64_t bytesReclaimable() { return freeSpace_.bytesReclaimable(); }
+  const OldDataMeter& oldData() const { return oldData_; }
   QuotaSummary quotaSummary() { return quotas_.summary(); }
   std::vector<QuotaReport> fullestQuotas(size_t max) { return quotas_.fullest(max); }
   SnapshotSummary snapshotSummary() { return snapshots_.summary(); }
@@ -99,6 +100,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   LockService locks_;
   QuotaLedger ledger_;
   QuotaAdmission quotaAdmission_;
+  OldDataMeter oldData_;
   QuotaService quotas_;
   SnapshotService snapshots_;
   OffsiteService offsite_;

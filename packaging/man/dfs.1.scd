@@ -712,6 +712,10 @@ Shows the retention rule for a directory and everything below it. With options, 
 *--inherit*
 	Remove the directory's own rule, so that the parent's rule applies.
 
+*--enforce*, *--no-enforce*
+	For administrators. Below an enforced rule, only another enforced rule can keep more; existing rules that do are overridden. Users cannot
+	take snapshots of any part of the tree, and their schedules pause; existing snapshots stay. Without either option that is left as it is.
+
 *--json*
 	Print JSON.
 
@@ -743,9 +747,10 @@ A quota limits what *dfs du* counts in a directory tree. Calls that would exceed
 cannot cross the border of one. Only an _administrator_ changes them: root or the owner of the cluster's root directory, on an
 unrestricted machine.
 
-*dfs quota set* _DIR_... [_SIZE_] [*--inodes* _N_]
+*dfs quota set* _DIR_... [*--each*] [_SIZE_] [*--inodes* _N_]
 	Sets limits. An omitted limit is kept, and *none* removes one. _SIZE_ is bytes, or like 10G, 10 GiB or 1.5t (powers of 1024) or
 	500MB (powers of 1000); with several directories it needs a unit. _N_ is like 500000 or 500k. A limit may be below the current usage.
+	With *--each* the limits are the default for every subdirectory without a quota of its own, also for future ones.
 
 *dfs quota get* [_DIR_...]
 	Shows the directory's usage and limits, then each enclosing quota, nearest first.
@@ -754,25 +759,25 @@ unrestricted machine.
 *dfs quota ls* [_DIR_...]
 	Lists the quotas at and below the directory, on directories that you can list. Usage may lack the writes of the last five seconds.
 
-*dfs quota rm* _DIR_...
-	Removes both limits. The exit code is 4 if there were none.
+*dfs quota rm* _DIR_... [*--each*]
+	Removes both limits, or with *--each* the default. The exit code is 4 if there were none.
 
 *--json*
 	Print JSON: path, bytes, inodes, limitBytes and limitInodes (0: none), enclosing, and complete (false while still counting).
+	default says that the limits are the parent's eachLimitBytes and eachLimitInodes.
 
 # DFS SNAPSHOT
 
 A snapshot is an atomic, read-only copy of a directory tree, at _DIR_/.snap/_NAME_. It is kept until it is removed, even if _DIR_ is
-deleted. The directory's owner can take one; where a quota applies to any part of the tree, only an administrator can.
+deleted. The directory's owner can take one; where a quota or an enforced retention rule applies to any part of the tree, only an administrator can.
 
 *dfs snapshot create* _DIR_ _NAME_
 	Takes a snapshot. _NAME_ is a file name that is not a valid _TIME_.
 
 *dfs snapshot ls* [_DIR_...]
 	Lists the snapshots at and below the directory, and the enclosing ones that contain it, oldest first. SIZE is that of the tree.
-	HELD is the data that neither files, history nor a newer snapshot use; shared blocks count once. It is an upper bound on what
-	removal frees: a block of 4 MiB counts whole even if only 4 KiB of it were overwritten. So are the sizes of snapshots and
-	history in *dfs status*.
+	HELD is the data that neither files, history nor a newer snapshot use; shared blocks count once. It is measured in the background, like
+	the sizes of snapshots and history in *dfs status*; until then, a block of 4 MiB counts whole even if only 4 KiB of it were overwritten.
 
 *dfs snapshot rm* _DIR_ _NAME_ [*-f* | *--force*] [*-y* | *--yes*]
 	Permanently removes a snapshot of _DIR_ itself. Its creator or an administrator can do that. It refuses one that is held, and

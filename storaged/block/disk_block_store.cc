@@ -67,6 +67,10 @@ kj::Promise<std::vector<SharedUnits>> DiskBlockStore::sharing(BlockId block) {
   return describeSharing(index(), block);
 }
 
+kj::Promise<std::vector<SharedUnits>> DiskBlockStore::sharers(BlockId block) {
+  return findSharers(index(), block);
+}
+
 uint64_t DiskBlockStore::position(BlockId block) {
   auto slots = index().peek(block).orDefault(BlockRecord()).layout.fullestFirst();
   return slots.empty() ? 0 : slots.front();

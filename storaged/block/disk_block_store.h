@@ -36,6 +36,7 @@ class DiskBlockStore final : public BlockStore {
   UnitSet allocated(BlockId block) override;
   UnitSet lost(BlockId block) override { return sumsEntryOf(block).lost; }
   kj::Promise<std::vector<SharedUnits>> sharing(BlockId block) override;
+  kj::Promise<std::vector<SharedUnits>> sharers(BlockId block) override;
   uint64_t position(BlockId block) override;
   void finalizeFormat() override { index().finalizeFormat(); }
   void convertFormat() override { converter_.allow(); }

@@ -1,22 +1,10 @@
 #include "storaged/block/sharing.h"
 
 namespace dfs::block {
+namespace {
 
-Layout sharedPart(BlockIndex& index, const BlockRecord& record) {
-  if (!record.shared) return {};
-  UnitSet shared;
-  for (auto& [slot, units] : record.layout.slots)
-    shared |= units & index.shared().referenced(slot, 2);
-  return record.layout.only(shared);
-}
-
-Task<std::vector<SharedUnits>> describeSharing(BlockIndex& index, BlockId block) {
+Task<std::vector<SharedUnits>> chooseSharers(BlockIndex& index, BlockId block, Layout shared) {
   std::vector<SharedUnits> chosen;
-  co_await index.prefetchForUpdate(block);
-  auto sharedUnits = sharedPart(index, index.peek(block).orDefault(BlockRecord())).units();
-  if (sharedUnits.none()) co_return chosen;
-  auto own = co_await index.fetch(block, sharedUnits);
-  auto shared = sharedPart(index, own.record.orDefault(BlockRecord())).only(sharedUnits);
   std::set<BlockId> users, named;
   for (const auto& entry : shared.slots) {
     co_await index.prefetchUsers(entry.first);
@@ -37,11 +25,38 @@ Task<std::vector<SharedUnits>> describeSharing(BlockIndex& index, BlockId block)
       auto common = all & ~shared.without(record.layout).units();
       if ((common & left).none()) continue;
       left &= ~common;
-      if (named.insert(*other).second)
-        chosen.push_back({*other, record.at, common, own.sums.digest(common)});
+      if (named.insert(*other).second) chosen.push_back({*other, record.at, common});
     }
   }
   co_return chosen;
+}
+
+}  // namespace
+
+Layout sharedPart(BlockIndex& index, const BlockRecord& record) {
+  if (!record.shared) return {};
+  UnitSet shared;
+  for (auto& [slot, units] : record.layout.slots)
+    shared |= units & index.shared().referenced(slot, 2);
+  return record.layout.only(shared);
+}
+
+Task<std::vector<SharedUnits>> describeSharing(BlockIndex& index, BlockId block) {
+  std::vector<SharedUnits> chosen;
+  co_await index.prefetchForUpdate(block);
+  auto sharedUnits = sharedPart(index, index.peek(block).orDefault(BlockRecord())).units();
+  if (sharedUnits.none()) co_return chosen;
+  auto own = co_await index.fetch(block, sharedUnits);
+  auto shared = sharedPart(index, own.record.orDefault(BlockRecord())).only(sharedUnits);
+  chosen = co_await chooseSharers(index, block, kj::mv(shared));
+  for (auto& one : chosen) one.digest = own.sums.digest(one.units);
+  co_return chosen;
+}
+
+Task<std::vector<SharedUnits>> findSharers(BlockIndex& index, BlockId block) {
+  co_await index.prefetchForUpdate(block);
+  auto shared = sharedPart(index, index.peek(block).orDefault(BlockRecord()));
+  co_return co_await chooseSharers(index, block, kj::mv(shared));
 }
 
 }  // namespace dfs::block

@@ -11,5 +11,7 @@ Layout sharedPart(BlockIndex& index,
                   const BlockRecord& record);  // what other blocks refer to as well
 Task<std::vector<SharedUnits>> describeSharing(BlockIndex& index,
                                                BlockId block);  // BlockStore::sharing
+Task<std::vector<SharedUnits>> findSharers(BlockIndex& index,
+                                           BlockId block);  // BlockStore::sharers
 
 }  // namespace dfs::block

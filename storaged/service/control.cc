@@ -8,6 +8,8 @@ namespace {
 
 using FreeContext =
     capnp::CallContext<schema::NodeControl::RemoveParams, schema::NodeControl::RemoveResults>;
+using SharersCall =
+    capnp::CallContext<schema::NodeControl::SharersParams, schema::NodeControl::SharersResults>;
 using VerifyContext =
     capnp::CallContext<schema::StoreAdmin::VerifyParams, schema::StoreAdmin::VerifyResults>;
 
@@ -44,6 +46,41 @@ Task<void> verifyOne(AccessParts* parts, VerifyContext context) {
         co_await parts->locks.shared(block);  // behind the repair, whose outcome fsck asks for next
   }
   context.getResults().setErr(err);
+}
+
+void keepNearestSharers(BlockId block, std::vector<SharedUnits>& sharers, size_t max) {
+  auto distance = [block](const SharedUnits& one) {
+    return std::max(one.other, block).value - std::min(one.other, block).value;
+  };
+  std::ranges::sort(sharers, {}, distance);
+  UnitSet lower, higher;
+  std::vector<SharedUnits> nearest;
+  for (auto& one : sharers) {
+    auto& named = one.other < block ? lower : higher;
+    if ((one.units & ~named).any() && nearest.size() < max) nearest.push_back(one);
+    named |= one.units;
+  }
+  sharers = kj::mv(nearest);
+}
+
+Task<void> tellSharers(AccessParts* parts, SharersCall context) {
+  constexpr size_t kSharersMax = 8192;  // they fit in a frame
+  auto blocks = context.getParams().getBlocks();
+  if (blocks.size() > kInventoryBlocksMax) co_return context.getResults().setErr(Errno::INVAL);
+  std::vector<std::pair<BlockId, SharedUnits>> found;
+  for (auto value : blocks) {
+    BlockId block(value);
+    co_await parts->store.prefetch(block);
+    auto sharers = co_await parts->store.sharers(block);
+    keepNearestSharers(block, sharers, kSharersMax - found.size());
+    for (auto& one : sharers) found.emplace_back(block, one);
+  }
+  auto list = context.getResults().initSharers(found.size());
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setBlock(found[i].first.value);
+    list[i].setOther(found[i].second.other.value);
+    list[i].setUnits(toBitmap(found[i].second.units));
+  }
 }
 
 RequestContext inEpoch(const ViewKeeper& keeper, uint64_t epoch) {
@@ -129,6 +166,10 @@ kj::Promise<void> Control::extents(ExtentsContext context) {
     }
     return kj::READY_NOW;
   });
+}
+
+kj::Promise<void> Control::sharers(SharersContext context) {
+  return calls_->run(tellSharers, &parts_, context);
 }
 
 kj::Promise<void> Control::trim(TrimContext context) {

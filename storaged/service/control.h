@@ -17,6 +17,7 @@ class Control final : public schema::NodeControl::Server {
   kj::Promise<void> inventory(InventoryContext context) override;
   kj::Promise<void> intact(IntactContext context) override;
   kj::Promise<void> extents(ExtentsContext context) override;
+  kj::Promise<void> sharers(SharersContext context) override;
   kj::Promise<void> trim(TrimContext context) override;
   kj::Promise<void> backups(BackupsContext context) override;
   kj::Promise<void> keepBackup(KeepBackupContext context) override;

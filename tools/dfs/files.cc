@@ -147,8 +147,12 @@ void addPast(Tool& tool) {
   auto age =
       keep.option("--min-age", keep.minAgeText, "DURATION",
                   "Keep versions that existed for less than DURATION only for the grace period");
+  auto enforce = keep.line->add_flag("--enforce", keep.enforce,
+                                     "Forbid longer rules and users' snapshots below it");
+  auto unenforce =
+      keep.line->add_flag("--no-enforce", keep.unenforce, "Allow them again")->excludes(enforce);
   keep.line->add_flag("--inherit", keep.inherit, "Inherit the rule of the parent directory")
-      ->excludes(days, age);
+      ->excludes(days, age, enforce, unenforce);
   keep.offerJson();
 }
 

@@ -94,7 +94,14 @@ void addQuota(Tool& tool) {
          "Directories, then a size like 10G or 1.5TiB (powers of 1024), 500MB (of 1000), or none")
       ->required();
   set.option("--inodes", words->inodes, "N", "Number of files and directories, like 500k, or none");
+  set.flag("--each", set.each,
+           "Limit each subdirectory instead, future ones too, unless it has its own quota");
   set.prepare = [&set, words]() {
+    // `--each SIZE DIR` reads like an option with a value.
+    auto& paths = set.paths;
+    if (set.each && paths.size() == 2 && parseSize(paths[0]).ok() && paths[1] != "none" &&
+        !parseSize(paths[1]).ok())
+      std::swap(paths[0], paths[1]);
     takeSize(set.paths, *words);
     readLimits(*words, set);
   };
@@ -111,6 +118,7 @@ void addQuota(Tool& tool) {
   auto& rm = addVerb(tool, quota->add_subcommand("rm", "Remove a directory's quota"), setQuota,
                      Effect::CHANGES, "dfs quota rm /mnt/dfs/home/ann");
   rm.operands("Directories")->required();
+  rm.flag("--each", rm.each, "Remove the quota for each subdirectory instead");
   rm.bytesMax = rm.inodesMax = 0;
   for (auto* verb : {&set, &get, &ls, &rm}) verb->offerJson();
 }

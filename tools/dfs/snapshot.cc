@@ -72,8 +72,9 @@ void addSnapshot(Tool& tool) {
   ls.operands("Directories to search, including everything below them");
   ls.offerJson();
   ls.line->footer(
-      "HELD is an upper bound on the space that removing the snapshot frees: a block of 4 MiB\n"
-      "counts whole even if only 4 KiB of it were overwritten.\n\n" +
+      "HELD is the data that no file, history or newer snapshot uses. It is measured in the\n"
+      "background; until then, a block of 4 MiB counts whole even if only 4 KiB were "
+      "overwritten.\n\n" +
       ls.line->get_footer());
 
   auto& rm = addVerb(tool, snapshot->add_subcommand("rm", "Permanently remove a snapshot"),

@@ -86,6 +86,10 @@ void eachUsageField(auto& coder, Errand& errand) {
   coder.fields(errand.options.byUser, errand.options.ofHistory);
 }
 
+void eachPolicyField(auto& coder, Errand& errand) {
+  coder.fields(errand.options.enforce, errand.options.unenforce, errand.options.each);
+}
+
 bool namesFile(const std::string& zone) {
   return zone.starts_with('/') || zone.starts_with(':') || zone.find("..") != zone.npos;
 }
@@ -110,10 +114,12 @@ std::string encodeErrand(Errand errand) {
   eachField(out, errand);
   out.field(errand.operands.size());
   for (auto& operand : errand.operands) out.field(operand);
-  bool byOwner = errand.options.byUser || errand.options.ofHistory;
-  if (errand.options.dryRun || errand.options.force || errand.columns > 0 || byOwner)
+  bool hasPolicy = errand.options.enforce || errand.options.unenforce || errand.options.each;
+  bool hasUsage = errand.options.byUser || errand.options.ofHistory || hasPolicy;
+  if (errand.options.dryRun || errand.options.force || errand.columns > 0 || hasUsage)
     eachOptionalField(out, errand);
-  if (byOwner) eachUsageField(out, errand);
+  if (hasUsage) eachUsageField(out, errand);
+  if (hasPolicy) eachPolicyField(out, errand);
   return out.bytes;
 }
 
@@ -128,6 +134,7 @@ Errand decodeErrand(const std::string& bytes) {
   for (auto n = in.next<size_t>(); n > 0; --n) errand.operands.push_back(in.next<Operand>());
   if (!in.rest.empty()) eachOptionalField(in, errand);
   if (!in.rest.empty()) eachUsageField(in, errand);
+  if (!in.rest.empty()) eachPolicyField(in, errand);
   expect(in.rest.empty() && errand.options.days.value_or(0) <= kKeepDaysMax);
   if (namesFile(errand.zone)) errand.zone.clear();
   return errand;

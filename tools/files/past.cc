@@ -6,6 +6,7 @@
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "fuse-client/paths/history.h"
+#include "fuse-client/vfs/snapshots.h"
 #include "tools/files/files.h"
 
 namespace dfs {
@@ -83,6 +84,9 @@ std::string trashTable(Job& job, const Trash& trash, const Operand& operand, boo
 
 std::string ruleText(const KeepRule& rule) {
   std::string whose = rule.inherited ? " (inherited)" : "";
+  bool enforced = rule.enforced.value_or(false);
+  if (enforced) whose += ", enforced by an administrator";
+  if (rule.days == 0 && (enforced || rule.enforcedAbove)) return "nothing is kept" + whose;
   if (rule.days == 0)
     return "nothing is kept" + whose + "; `dfs keep DIR --days 7` enables history";
   auto text = "what is deleted or overwritten is kept for " + counted(rule.days, "day", "days");
@@ -102,18 +106,60 @@ Task<std::string> restOfTrash(Job& job, std::string path) {
       " deleted there earlier, which --all restores";
 }
 
+KeepRule wantedRule(const FileOptions& options, const KeepRule& old) {
+  bool enablesHistory =
+      old.days == 0 && options.minAgeSec && !options.enforce && !old.enforced.value_or(false);
+  KeepRule rule{options.days.value_or(enablesHistory ? kKeepDays : old.days),
+                options.minAgeSec.value_or(old.minAgeSec), options.inherit};
+  if (options.enforce || options.unenforce) rule.enforced = options.enforce;
+  return rule;
+}
+
+bool hasOwnEnforcedRule(const KeepRule& rule) {
+  return rule.enforced.value_or(false) && !rule.inherited;
+}
+
+std::string whyRuleIsDenied(const FileOptions& options, const KeepRule& old) {
+  std::string above = old.enforcedAbove && !options.enforce
+                          ? "; below an enforced rule, only another enforced rule can keep more"
+                          : "";
+  if (options.enforce || hasOwnEnforcedRule(old))
+    return "only an administrator, on an unrestricted machine, can enforce a rule or change an "
+           "enforced one" +
+           above;
+  if (old.enforcedAbove) return "only its owner sets what is kept" + above;
+  return "only its owner sets what is kept; in a cluster that keeps nothing yet, only the owner of "
+         "the root";
+}
+
+Task<void> mentionSnapshots(Job& job, Operand operand, InodeId directory) {
+  auto all = co_await job.remote().answered(
+      job.tree().vfs().snapshots().below(directory, job.tree().caller()));
+  if (!all.ok() || all->empty()) co_return;
+  job.progress().say(
+      "dfs: " + operand.given + " still has " + counted(all->size(), "snapshot", "snapshots") +
+      ", which the rule does not remove; see `dfs snapshot ls` and `dfs snapshot rm`");
+}
+
 Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand, InodeId directory,
-                          KeepRule rule) {
-  if (rule.days == 0) rule = {kKeepDays, kKeepMinAgeSec};
-  rule = {options.days.value_or(rule.days), options.minAgeSec.value_or(rule.minAgeSec),
-          options.inherit};
+                          KeepRule old) {
+  if (options.unenforce && !hasOwnEnforcedRule(old)) {
+    if (old.enforcedAbove)
+      failCommand(kExitFailed,
+                  operand.given +
+                      ": the enforced rule is that of a directory above; use --no-enforce there");
+    if (!options.days && !options.minAgeSec) co_return old;
+  }
+  auto rule = wantedRule(options, old);
   auto set = co_await job.remote().answered(
       job.tree().vfs().past().keep(directory, rule, job.tree().caller()));
   if (set.ok()) co_return kj::mv(*set);
-  if (set.err() == Errno::PERM) {
-    failCommand(kExitDenied, operand.given +
-                                 ": only its owner sets what is kept; in a cluster that keeps "
-                                 "nothing yet, only the owner of the root");
+  if (set.err() == Errno::PERM)
+    failCommand(kExitDenied, operand.given + ": " + whyRuleIsDenied(options, old));
+  if (set.err() == Errno::NOT_SUP && options.enforce) {
+    failCommand(kExitFailed, operand.given +
+                                 ": the rule is not enforced; upgrade the name servers, run `dfs "
+                                 "upgrade finalize`, and repeat this command");
   }
   if (set.err() == Errno::INVAL && options.inherit) {
     failCommand(kExitUsage,
@@ -231,15 +277,19 @@ Task<void> purgeTrash(Job& job, const FileOptions& options, Operand operand) {
 }
 
 Task<void> keepPast(Job& job, const FileOptions& options, Operand operand) {
+  // An administrator need not be root.
+  if (options.enforce || options.unenforce) job.tree().followOnlyTrustedLinks();
   auto directory = co_await job.remote().must(job.tree().find(operand.path + "/"), operand.given);
   auto rule = co_await ofPast(job, job.tree().vfs().past().keeping(directory->ino), operand);
   if (options.setsRule()) rule = co_await changeRule(job, options, operand, directory->ino, rule);
+  if (options.enforce) co_await mentionSnapshots(job, operand, directory->ino);
   if (!options.json)
     co_return co_await job.print(shown(operand.given) + ": " + ruleText(rule) + "\n");
   auto record = JsonRecord().text("path", operand.given).number("days", rule.days);
   record.number("minAgeSec", rule.minAgeSec)
       .flag("inherited", rule.inherited)
-      .moment("since", rule.since);
+      .moment("since", rule.since)
+      .flag("enforced", rule.enforced.value_or(false));
   co_await job.print(job.records().next(record));
 }
 

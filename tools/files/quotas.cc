@@ -34,6 +34,11 @@ Cells quotaRow(const DirectoryUsage& quota) {
           quota.path};
 }
 
+Cells defaultQuotaRow(const DirectoryUsage& parent) {
+  auto cells = quotaRow({parent.directory, parent.path, {}, parent.eachLimit});
+  return {"-", cells[1], "", "-", cells[4], "", parent.path + " (each subdirectory)"};
+}
+
 Task<void> printQuotas(Job& job, bool json, const std::vector<DirectoryUsage>& quotas,
                        size_t firstEnclosing = SIZE_MAX) {
   if (!std::ranges::all_of(quotas, &DirectoryUsage::complete))
@@ -49,15 +54,19 @@ Task<void> printQuotas(Job& job, bool json, const std::vector<DirectoryUsage>& q
       record.number("metadataBytes", quota.metadataBytes);
       record.number("limitMetadataBytes", quota.metadataLimitBytes);
       record.flag("complete", quota.complete).flag("enclosing", i >= firstEnclosing);
+      record.flag("default", quota.isDefault).number("eachLimitBytes", quota.eachLimit.bytes);
+      record.number("eachLimitInodes", quota.eachLimit.inodes);
       records += job.records().next(record);
     } else {
       rows.push_back(quotaRow(quota));
+      if (quota.isDefault) rows.back().back() += " (default)";
       if (i >= firstEnclosing) rows.back().back() += " (enclosing)";
       if (quota.metadataBytes > quota.metadataLimitBytes / 2) {
         rows.back().back() += " (metadata: " + sizeText(static_cast<double>(quota.metadataBytes)) +
                               " of " + sizeText(static_cast<double>(quota.metadataLimitBytes)) +
                               ")";
       }
+      if (i < firstEnclosing && !quota.eachLimit.isZero()) rows.push_back(defaultQuotaRow(quota));
     }
   }
   return job.print(json ? records : job.paragraph() + tableText(kj::mv(rows)));
@@ -79,6 +88,58 @@ Task<Operand> nameOfParent(Job& job, Operand place, InodeId parent) {
   co_return found.ok() && (*found)->ino == parent ? shorter : place.below("/..");
 }
 
+constexpr const char* kWhoChangesQuotas =
+    "only an administrator can change quotas: root or the owner of the cluster's root directory, "
+    "on an unrestricted machine";
+
+Usage changedLimit(const FileOptions& options, Usage before) {
+  return {options.bytesMax.value_or(before.bytes), options.inodesMax.value_or(before.inodes)};
+}
+
+void warnIfOverQuota(Job& job, const DirectoryUsage& quota, const std::string& path) {
+  if (exceeds(quota.used, quota.limit))
+    job.progress().say("dfs: " + path + " is over this quota already, and cannot grow");
+}
+
+Task<void> setOwnQuota(Job& job, const FileOptions& options, Operand operand, DirectoryUsage old) {
+  auto limit = changedLimit(options, old.limit);
+  if (limit.isZero() && (old.limit.isZero() || old.isDefault)) {
+    std::string why = "it has no quota of its own";
+    if (old.isDefault) why += "; set a larger one to override its parent's default";
+    if (!old.eachLimit.isZero()) why += "; --each removes that of its subdirectories";
+    explainRefusal(operand, Errno::NO_ENT, {{Errno::NO_ENT, why.c_str()}});
+  }
+  auto err = co_await job.remote().answered(
+      job.tree().vfs().quotas().set(old.directory, limit, job.tree().caller()));
+  explainRefusal(operand, err,
+                 {{Errno::PERM, kWhoChangesQuotas},
+                  {Errno::NO_SPACE, "the cluster has no room for another quota"}});
+}
+
+Task<void> setQuotaForEach(Job& job, const FileOptions& options, Operand operand,
+                           DirectoryUsage old) {
+  auto& quotas = job.tree().vfs().quotas();
+  auto limit = changedLimit(options, old.eachLimit);
+  if (limit.isZero() && old.eachLimit.isZero())
+    explainRefusal(operand, Errno::NO_ENT,
+                   {{Errno::NO_ENT, "it has no quota for each subdirectory"}});
+  auto err =
+      co_await job.remote().answered(quotas.setDefault(old.directory, limit, job.tree().caller()));
+  explainRefusal(operand, err,
+                 {{Errno::PERM, kWhoChangesQuotas},
+                  {Errno::NO_SPACE, "the cluster has no room for another quota"},
+                  {Errno::OVERFLOW, "--each needs a directory with at most 65,536 entries"},
+                  {Errno::NOT_SUP,
+                   "this cluster does not support --each yet; upgrade its name servers, then run "
+                   "`dfs upgrade finalize`"}});
+  auto below =
+      co_await unlessRefused(job, quotas.list(old.directory, job.tree().caller()), operand);
+  for (auto& one : below) {
+    if (one.isDefault && !one.path.empty() && one.path.find('/') == std::string::npos)
+      warnIfOverQuota(job, one, operand.below("/" + one.path).given);
+  }
+}
+
 }  // namespace
 
 Task<void> setQuota(Job& job, const FileOptions& options, Operand operand) {
@@ -87,19 +148,12 @@ Task<void> setQuota(Job& job, const FileOptions& options, Operand operand) {
   auto& quotas = job.tree().vfs().quotas();
   auto old = co_await job.remote().answered(quotas.usage(directory->ino, Freshness::COMMITTED));
   if (old.err() != Errno::NOT_SUP) explainRefusal(operand, old.err());  // set() raises the format
-  auto before = old.ok() ? old->limit : Usage();
-  Usage limit{options.bytesMax.value_or(before.bytes), options.inodesMax.value_or(before.inodes)};
-  if (limit.isZero() && before.isZero())
-    explainRefusal(operand, Errno::NO_ENT, {{Errno::NO_ENT, "it has no quota of its own"}});
-  auto err = co_await job.remote().answered(quotas.set(directory->ino, limit, job.tree().caller()));
-  explainRefusal(operand, err,
-                 {{Errno::PERM,
-                   "only an administrator can change quotas: root or the owner of the cluster's "
-                   "root directory, on an unrestricted machine"},
-                  {Errno::NO_SPACE, "the cluster has no room for another quota"}});
+  auto before = old.ok() ? *old : DirectoryUsage();
+  before.directory = directory->ino;
+  auto* set = options.each ? setQuotaForEach : setOwnQuota;
+  co_await set(job, options, operand, before);
   auto now = co_await usageOf(job, directory, operand, Freshness::COMMITTED);
-  if (exceeds(now.used, limit))
-    job.progress().say("dfs: " + operand.given + " is over this quota already, and cannot grow");
+  if (!options.each) warnIfOverQuota(job, now, operand.given);
   std::vector<DirectoryUsage> one{now};
   co_await printQuotas(job, options.json, one);
 }
@@ -127,7 +181,8 @@ Task<void> showQuota(Job& job, const FileOptions& options, Operand operand) {
 Task<void> listQuotas(Job& job, const FileOptions& options, Operand operand) {
   auto directory = co_await job.findDirectory(operand, kToRead | kToSearch);
   auto quotas = co_await unlessRefused(
-      job, job.tree().vfs().quotas().list(directory->ino, job.tree().caller()), operand);
+      job, job.tree().vfs().quotas().listWithDefaults(directory->ino, job.tree().caller()),
+      operand);
   if (quotas.empty() && !options.json)
     co_return job.progress().say(operand.given + ": no quotas at or below it");
   for (auto& quota : quotas)

@@ -16,7 +16,8 @@ void explainRefusal(const Operand& operand, Errno err, Reasons reasons = {});
 // Throws unless `err` is OK. reasons: for errors that have a special meaning in that call.
 
 inline constexpr const char* kWhoTakesSnapshots =
-    "only its owner can take snapshots of it, and only an administrator where a quota applies";
+    "only its owner can take snapshots of it, and only an administrator where a quota applies "
+    "or retention is enforced";
 
 void explainNoSnapshot(const Operand& operand, Errno err);  // of Snapshots::create()
 

@@ -7,6 +7,8 @@
 #include "tools/files/files.h"
 #include "tools/files/refusal.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -26,13 +28,16 @@ std::string commandsFor(const PathSettings& one) {
   auto limitText = [](uint64_t limit) { return limit == 0 ? "none" : std::to_string(limit); };
   if (!one.limit.isZero())
     add("quota set", limitText(one.limit.bytes) + " --inodes " + limitText(one.limit.inodes));
+  if (auto each = one.eachLimit; !each.isZero())
+    add("quota set", "--each " + limitText(each.bytes) + " --inodes " + limitText(each.inodes));
   for (auto& schedule : one.schedules) {
     add("snapshot schedule",
         "--every " + exactDuration(schedule.everySec) + " --keep " + std::to_string(schedule.keep));
   }
   if (one.keepRule) {
     add("keep", "--days " + std::to_string(one.keepRule->days) + " --min-age " +
-                    std::to_string(one.keepRule->minAgeSec) + "s");
+                    std::to_string(one.keepRule->minAgeSec) + "s" +
+                    (one.keepRule->enforced.value_or(false) ? " --enforce" : ""));
   }
   return text;
 }
@@ -47,6 +52,8 @@ Task<void> exportSettings(Job& job, const FileOptions&, Operand operand) {
       operand, all.err(),
       {{Errno::PERM, "only an administrator can export the settings"},
        {Errno::NOT_SUP, "this cluster cannot export settings; upgrade its name servers"}});
+  // Parents first: whether a rule is allowed depends on the enforced ones above it.
+  std::ranges::stable_sort(*all, {}, &PathSettings::path);
   std::string text = kSettingsHead;
   for (auto& one : *all) {
     if (one.path.size() < kTargetBytesMax) {

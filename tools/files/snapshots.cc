@@ -154,9 +154,10 @@ Task<void> scheduleSnapshots(Job& job, const FileOptions& options, Operand opera
     }
     any = true;
     auto record = JsonRecord().text("path", operand.given).number("everySec", one.everySec);
-    co_await job.report(options.json, record.number("keep", one.keep),
+    co_await job.report(options.json, record.number("keep", one.keep).flag("paused", one.paused),
                         operand.given + ": a snapshot every " + exactDuration(one.everySec) +
-                            ", keeping " + std::to_string(one.keep));
+                            ", keeping " + std::to_string(one.keep) +
+                            (one.paused ? " (paused by an enforced retention rule)" : ""));
   }
   if (!any && !options.json) co_await job.print(shown(operand.given) + ": no schedule\n");
 }

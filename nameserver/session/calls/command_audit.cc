@@ -22,6 +22,13 @@ std::string auditedLimit(uint64_t limit) {
   return limit == 0 ? "unlimited" : std::to_string(limit);
 }
 
+std::string quotaChange(schema::SetQuota::Reader set) {
+  auto limit = fromWire(set.getLimit());
+  if (limit.isZero()) return "remove the quota";
+  return "set a quota of " + auditedLimit(limit.bytes) + " bytes and " +
+         auditedLimit(limit.inodes) + " inodes";
+}
+
 std::string mirrorSettings(const MirrorInfo& mirror) {
   return "every " + exactDuration(mirror.everySec) + ", keep " + std::to_string(mirror.keep) +
          ", " + auditedLimit(mirror.bytesPerSec) + " bytes/s, " +
@@ -54,10 +61,13 @@ std::string CommandAudit::pathOf(uint64_t ino) {
 // --- settings and old data ---
 
 CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetQuotaParams::Reader params) {
-  auto limit = fromWire(params.getSet().getLimit());
-  auto what = limit.isZero() ? std::string("remove the quota")
-                             : "set a quota of " + auditedLimit(limit.bytes) + " bytes and " +
-                                   auditedLimit(limit.inodes) + " inodes";
+  auto what = quotaChange(params.getSet());
+  return {
+      {params.getCredentials().getUid(), what + " on " + pathOf(params.getSet().getDirectory())}};
+}
+
+CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetDefaultQuotaParams::Reader params) {
+  auto what = quotaChange(params.getSet()) + " for each subdirectory";
   return {
       {params.getCredentials().getUid(), what + " on " + pathOf(params.getSet().getDirectory())}};
 }
@@ -69,6 +79,9 @@ CommandAudit::Actions CommandAudit::actionsOf(Rpc::KeepingParams::Reader params)
                   ? std::string("remove the retention rule")
                   : "set a retention of " + std::to_string(set.getDays()) + " days, minimum age " +
                         std::to_string(set.getMinAge()) + " s,";
+  using Enforcement = schema::SetKeeping::Enforcement;
+  if (!set.getInherit() && set.getEnforcement() != Enforcement::UNCHANGED)
+    what += set.getEnforcement() == Enforcement::ON ? " enforced," : " not enforced,";
   return {{params.getCredentials().getUid(), what + " on " + pathOf(set.getDirectory())}};
 }
 

@@ -89,6 +89,7 @@ class CommandAudit {
   struct TokenDirectories;
 
   Actions actionsOf(Rpc::SetQuotaParams::Reader params);
+  Actions actionsOf(Rpc::SetDefaultQuotaParams::Reader params);
   Actions actionsOf(Rpc::KeepingParams::Reader params);
   Actions actionsOf(Rpc::PurgeParams::Reader params);
   Actions actionsOf(Rpc::ChangeSnapshotsParams::Reader params);

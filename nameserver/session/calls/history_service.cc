@@ -217,6 +217,31 @@ Task<Errno> HistoryService::purge(CallOrigin caller, Rpc::PurgeParams::Reader pa
   co_return outcome->getRoot<schema::Outcome>().getErr();
 }
 
+Task<Errno> HistoryService::setRule(CallOrigin caller, schema::Credentials::Reader user,
+                                    schema::SetKeeping::Reader wanted) {
+  bool isAdministrator =
+      requests_.isAdministrator({caller.session, sessions_.current(caller).restrictions}, user);
+  if (wanted.getEnforcement() == schema::SetKeeping::Enforcement::ON) {
+    if (!isAdministrator) co_return Errno::PERM;
+    auto err = co_await requests_.require(Feature::ENFORCED_RETENTION, true);
+    if (err != Errno::OK) co_return err;
+  }
+  auto command = stamper_.own();
+  auto root = command->getRoot<schema::Command>();
+  auto set = root.getDo().initSetKeeping();
+  set.setDirectory(wanted.getDirectory());
+  set.setDays(wanted.getDays());
+  set.setMinAge(wanted.getMinAge());
+  set.setInherit(wanted.getInherit());
+  set.setEnforcement(wanted.getEnforcement());
+  set.setAdmin(isAdministrator);
+  // An older version could not read this command in its log, so it is logged only if it has an effect.
+  auto changes = historyFor(caller).wouldChange(user, set.asReader());
+  if (!changes.ok() || !*changes) co_return changes.err();
+  root.setCredentials(user);
+  co_return co_await requests_.propose(kj::mv(command));
+}
+
 Task<Errno> HistoryService::keeping(CallOrigin caller, Rpc::KeepingParams::Reader params,
                                     Rpc::KeepingResults::Builder results) {
   InodeId directory(params.getDirectory());
@@ -225,17 +250,8 @@ Task<Errno> HistoryService::keeping(CallOrigin caller, Rpc::KeepingParams::Reade
     co_await barrier_.recallDirectories(directory,
                                         caller.session);  // queued removals fall under the old rule
   co_await replicator_.confirm();
-  // An older version could not read this command in its log, so it is logged only if it has an effect.
-  auto changes = params.hasSet()
-                     ? historyFor(caller).wouldChange(params.getCredentials(), params.getSet())
-                     : Outcome<bool>(false);
-  if (!changes.ok()) co_return changes.err();
-  if (*changes) {
-    auto command = stamper_.own();
-    command->getRoot<schema::Command>().setCredentials(params.getCredentials());
-    command->getRoot<schema::Command>().getDo().setSetKeeping(params.getSet());
-    auto outcome = co_await replicator_.propose(kj::mv(command));
-    auto err = outcome->getRoot<schema::Outcome>().getErr();
+  if (params.hasSet()) {
+    auto err = co_await setRule(caller, params.getCredentials(), params.getSet());
     if (err != Errno::OK) co_return err;
   }
   auto rule = historyFor(caller).rule(directory);
@@ -244,6 +260,9 @@ Task<Errno> HistoryService::keeping(CallOrigin caller, Rpc::KeepingParams::Reade
   results.setMinAge(rule->minAgeSec);
   results.setInherited(rule->directory != directory);
   results.setSince(rule->days == 0 ? 0 : rule->wholeSince);
+  auto store = queries_.store();
+  results.setEnforced(meta::isEnforced(store, rule->directory));
+  results.setEnforcedAbove(meta::enforcerAbove(store, directory) != InodeId());
   co_return Errno::OK;
 }
 

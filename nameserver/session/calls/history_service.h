@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 
 #include "nameserver/meta/past_queries.h"
+#include "nameserver/session/base/tree_requests.h"
 #include "nameserver/session/leases/lease_barrier.h"
 #include "nameserver/session/leases/lease_service.h"
 #include "nameserver/session/leases/watches.h"
@@ -18,7 +19,7 @@ class HistoryService {
 
   HistoryService(Queries& queries, Replicator& replicator, Stamper& stamper, SessionTable& sessions,
                  GracePeriod& grace, LeaseService& leases, LeaseBarrier& barrier,
-                 RestoredBlocks& restoredBlocks, Watches& watches)
+                 RestoredBlocks& restoredBlocks, Watches& watches, TreeRequests& requests)
       : queries_(queries),
         replicator_(replicator),
         stamper_(stamper),
@@ -27,7 +28,8 @@ class HistoryService {
         leases_(leases),
         barrier_(barrier),
         restoredBlocks_(restoredBlocks),
-        watches_(watches) {}
+        watches_(watches),
+        requests_(requests) {}
   KJ_DISALLOW_COPY(HistoryService);
 
   Task<Errno> lookupAt(CallOrigin caller, Rpc::LookupAtParams::Reader params,
@@ -45,6 +47,8 @@ class HistoryService {
 
  private:
   PastQueries historyFor(CallOrigin caller);
+  Task<Errno> setRule(CallOrigin caller, schema::Credentials::Reader user,
+                      schema::SetKeeping::Reader wanted);
   kj::Promise<void> recallWriters(const std::vector<PastVersion>& entries);
 
   Queries& queries_;
@@ -56,6 +60,7 @@ class HistoryService {
   LeaseBarrier& barrier_;
   RestoredBlocks& restoredBlocks_;
   Watches& watches_;
+  TreeRequests& requests_;
 };
 
 }  // namespace dfs

@@ -7,8 +7,9 @@ namespace {
 
 struct HistoryAlone : GrantLayer {
   using GrantLayer::GrantLayer;
-  HistoryService history{queries, replicator, stamper,        table,           grace,
-                         leases,  barrier,    restoredBlocks, caches.watches()};
+  TreeRequests requests{queries, replicator, {}};
+  HistoryService history{queries, replicator,     stamper,          table,   grace, leases,
+                         barrier, restoredBlocks, caches.watches(), requests};
 };
 
 TEST(HistoryService, TheTrashIncludesRemovalsThatADirectorysHolderHadQueued) {

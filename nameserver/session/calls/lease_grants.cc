@@ -32,6 +32,9 @@ uint64_t LeaseGrants::offer(SessionId id, const InodeAttr& attr, schema::Attr::B
 bool LeaseGrants::mayGrantUnasked(SessionId id, const InodeAttr& attr) {
   bool isFile = attr.kind == schema::Kind::FILE;
   if ((!isFile && attr.kind != schema::Kind::DIRECTORY) || attr.nlink == 0) return false;
+  // The holder would predict the wrong quota for a new subdirectory (Q10).
+  if (auto store = queries_.store(); !isFile && meta::hasDefaultQuota(store, attr.ino))
+    return false;
   if (caches_.watches().watchedByOther(id, attr.ino) || barrier_.blocks(attr.ino)) return false;
   if (queries_.isSealedFor(attr.ino, id)) return false;
   auto confinement = confinementOf(id);

@@ -5,6 +5,7 @@
 #include "common/posix/xattr.h"
 #include "common/text/split.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/quota_records.h"
 #include "nameserver/meta/snapshot_queries.h"
 
 namespace dfs {
@@ -99,6 +100,7 @@ bool Confinement::mayHold(InodeId ino) {
   auto attr = queries_.getattr(ino);
   if (!attr.ok() || queries_.isSealedFor(ino, session_)) return false;
   if (attr->kind != schema::Kind::DIRECTORY) return lease(ino) == Errno::OK;
+  if (auto store = queries_.store(); meta::hasDefaultQuota(store, ino)) return false;  // Q10
   // The root has a hidden name, and every path begins there.
   return mayWriteBehind() && ino != kRootInode && tree_.reach(ino) == Errno::OK &&
          isWritableWithoutRoot(queries_, *attr);

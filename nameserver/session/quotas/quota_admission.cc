@@ -109,10 +109,16 @@ QuotaAdmission::Growth QuotaAdmission::growthOf(schema::Command::Reader command)
 std::vector<InodeId> QuotaAdmission::crossing(schema::Command::Reader command) {
   if (!command.getDo().isRename() || queries_.isAnswered(fromWire(command.getRequest()))) return {};
   auto r = command.getDo().getRename();
-  if (quotaOf(InodeId(r.getFromParent())) == quotaOf(InodeId(r.getToParent()))) return {};
+  InodeId from(r.getFromParent()), to(r.getToParent());
+  if (from == to) return {};
   std::vector<InodeId> moved{namedBy(queries_, r.getFromParent(), r.getFromName())};
   if (r.getExchange()) moved.push_back(namedBy(queries_, r.getToParent(), r.getToName()));
   std::erase(moved, InodeId());
+  if (quotaOf(from) != quotaOf(to)) return moved;
+  auto store = queries_.store();
+  std::erase_if(moved, [&](InodeId ino) {
+    return !meta::changesOwnQuota(store, store.inode(ino).orDefault({}), from, to);
+  });
   return moved;
 }
 

@@ -34,7 +34,9 @@ void QuotaService::describe(InodeId directory, schema::DirectoryUsage::Builder t
     toWire(quota->limit, to.initLimit());
     to.setMetadataBytes(quota->metadataBytes);
     to.setMetadataLimitBytes(quota->metadataLimitBytes);
+    to.setIsDefault(quota->isDefault);
   }
+  toWire(meta::defaultLimit(store, directory), to.initEachLimit());
   to.setComplete(meta::usageState(store) == meta::UsageState::COMPLETE);
 }
 
@@ -57,16 +59,17 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::QuotasParams::Reader par
                                 Rpc::QuotasResults::Builder results) {
   InodeId directory(params.getDirectory());
   auto store = queries_.store();
-  auto looked = meta::quotasAfter(store, InodeId(params.getAfter()), TreeRequests::kListedPerCall);
-  if (looked.size() == TreeRequests::kListedPerCall) results.setNext(looked.back().directory.value);
+  auto looked =
+      meta::directoriesWithLimits(store, InodeId(params.getAfter()), TreeRequests::kListedPerCall);
+  if (looked.size() == TreeRequests::kListedPerCall) results.setNext(looked.back().value);
   std::vector<std::pair<InodeId, std::string>> found;
   meta::Caller user{rightsOf(params.getCredentials()), store};
-  for (auto& quota : looked) {
+  for (auto one : looked) {
+    if (!params.getDefaults() && !meta::hasQuotaRecord(store, one)) continue;
     // The usage of a directory is shown to those who can list it.
-    if (!user.may(meta::heldInode(store, quota.directory), meta::kMayRead | meta::kMaySearch))
-      continue;
-    if (auto path = requests_.pathTo(quota.directory, directory, client, params.getCredentials()))
-      found.emplace_back(quota.directory, *path);
+    if (!user.may(meta::heldInode(store, one), meta::kMayRead | meta::kMaySearch)) continue;
+    if (auto path = requests_.pathTo(one, directory, client, params.getCredentials()))
+      found.emplace_back(one, *path);
   }
   auto list = results.initQuotas(found.size());
   for (unsigned i = 0; i < list.size(); ++i) {
@@ -74,6 +77,15 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::QuotasParams::Reader par
     list[i].setPath(meta::bytesOf(found[i].second));
   }
   co_return requests_.checkDirectory(directory);
+}
+
+CommandMessage QuotaService::commandFor(schema::SetQuota::Reader wanted, bool each) {
+  auto command = stamper_.own();
+  auto set = command->getRoot<schema::Command>().getDo().initSetQuota();
+  set.setDirectory(wanted.getDirectory());
+  toWire(fromWire(wanted.getLimit()), set.initLimit());
+  set.setEach(each);
+  return command;
 }
 
 Task<Errno> QuotaService::serve(TreeClient client, Rpc::SetQuotaParams::Reader params,
@@ -84,16 +96,34 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::SetQuotaParams::Reader p
   auto err = requests_.checkDirectory(directory);
   if (err == Errno::OK) err = co_await requests_.require(Feature::QUOTAS, !limit.isZero());
   if (err != Errno::OK) co_return err;
-  auto command = stamper_.own();
-  auto set = command->getRoot<schema::Command>().getDo().initSetQuota();
-  set.setDirectory(directory.value);
-  toWire(limit, set.initLimit());
+  auto command = commandFor(params.getSet(), false);
   if (limit.isZero() || admission_.quotaOf(directory) == directory) {
     err = co_await requests_.propose(kj::mv(command));
     co_await admission_.awaitReservations(InodeId(), directory, {1, 1});  // under the old limit
     co_return err;
   }
   auto applied = co_await barrier_.proposeDrained(directory, kj::mv(command));
+  co_return applied.err();
+}
+
+Task<Errno> QuotaService::serve(TreeClient client, Rpc::SetDefaultQuotaParams::Reader params,
+                                Rpc::SetDefaultQuotaResults::Builder) {
+  InodeId directory(params.getSet().getDirectory());
+  bool removes = fromWire(params.getSet().getLimit()).isZero();
+  if (!requests_.isAdministrator(client, params.getCredentials())) co_return Errno::PERM;
+  auto err = requests_.checkDirectory(directory);
+  if (err == Errno::OK) err = co_await requests_.require(Feature::DEFAULT_QUOTAS, !removes);
+  if (err != Errno::OK) co_return err;
+  auto command = commandFor(params.getSet(), true);
+  if (removes) co_return co_await requests_.propose(kj::mv(command));
+  auto applied = co_await barrier_.proposeDrained(directory, kj::mv(command));
+  auto store = queries_.store();
+  kj::Vector<kj::Promise<void>> returned;  // reservations under the old limit
+  for (auto one : meta::defaultedIn(store, directory)) {
+    if (ledger_.reclaim({meta::quotaOn(store, one).value()}, {1, 1}))
+      returned.add(admission_.awaitReservations(InodeId(), one, {1, 1}));
+  }
+  co_await kj::joinPromises(returned.releaseAsArray());
   co_return applied.err();
 }
 
@@ -118,7 +148,8 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::HistoryUsageParams::Read
   InodeId directory(params.getDirectory());
   if (auto err = requests_.checkDirectory(directory); err != Errno::OK) co_return err;
   auto store = queries_.store();
-  auto piece = meta::historyUsage(store, directory, params.getCursor());
+  auto piece =
+      meta::historyUsage(store, directory, params.getCursor(), meter_.sharedBytesInHistory());
   if (!piece.ok()) co_return piece.err();
   auto user = params.getCredentials();
   if (!requests_.isAdministrator(client, user))
@@ -159,7 +190,7 @@ Task<bool> QuotaService::countSome() {
 QuotaSummary QuotaService::summary() {
   auto store = queries_.store();
   QuotaSummary summary{.usage = meta::usageState(store)};
-  for (auto& quota : meta::quotasAfter(store, InodeId(), kQuotasMax)) {
+  for (auto& quota : meta::quotasAfter(store, InodeId(), SIZE_MAX)) {
     summary.count += 1;
     summary.full += isNearlyFull(quota);
   }
@@ -168,7 +199,7 @@ QuotaSummary QuotaService::summary() {
 
 std::vector<QuotaReport> QuotaService::fullest(size_t max) {
   auto store = queries_.store();
-  auto quotas = meta::quotasAfter(store, InodeId(), kQuotasMax);
+  auto quotas = meta::quotasAfter(store, InodeId(), SIZE_MAX);
   std::stable_sort(quotas.begin(), quotas.end(),
                    [](auto& a, auto& b) { return usedShare(a) > usedShare(b); });
   quotas.resize(std::min(quotas.size(), max));

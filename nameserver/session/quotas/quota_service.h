@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: Sessions, for one term.
 // REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
 
+#include "nameserver/blocks/old_data_meter.h"
 #include "nameserver/session/base/tree_requests.h"
 #include "nameserver/session/quotas/quota_admission.h"
 
@@ -25,14 +26,16 @@ struct QuotaReport {
 class QuotaService {
  public:
   QuotaService(Env& env, Queries& queries, Stamper& stamper, LeaseBarrier& barrier,
-               QuotaLedger& ledger, QuotaAdmission& admission, TreeRequests& requests)
+               QuotaLedger& ledger, QuotaAdmission& admission, TreeRequests& requests,
+               const OldDataMeter& meter)
       : env_(env),
         queries_(queries),
         stamper_(stamper),
         barrier_(barrier),
         ledger_(ledger),
         admission_(admission),
-        requests_(requests) {}
+        requests_(requests),
+        meter_(meter) {}
   KJ_DISALLOW_COPY(QuotaService);
 
   using Rpc = schema::Session;
@@ -42,6 +45,8 @@ class QuotaService {
                     Rpc::QuotasResults::Builder results);
   Task<Errno> serve(TreeClient client, Rpc::SetQuotaParams::Reader params,
                     Rpc::SetQuotaResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::SetDefaultQuotaParams::Reader params,
+                    Rpc::SetDefaultQuotaResults::Builder results);
   Task<Errno> serve(TreeClient client, Rpc::ReserveParams::Reader params,
                     Rpc::ReserveResults::Builder results);
   Task<Errno> serve(TreeClient client, Rpc::HistoryUsageParams::Reader params,
@@ -53,6 +58,7 @@ class QuotaService {
   std::vector<QuotaReport> fullest(size_t max);  // by the share of a limit that is used
 
  private:
+  CommandMessage commandFor(schema::SetQuota::Reader wanted, bool each);
   void describe(InodeId directory, schema::DirectoryUsage::Builder to);
 
   Env& env_;
@@ -62,6 +68,7 @@ class QuotaService {
   QuotaLedger& ledger_;
   QuotaAdmission& admission_;
   TreeRequests& requests_;
+  const OldDataMeter& meter_;
 };
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #include "nameserver/session/snapshots/held_space.h"
 
+#include "nameserver/meta/block_claims.h"
 #include "nameserver/meta/preimages.h"
 
 namespace dfs {
@@ -60,28 +61,14 @@ void HeldSpace::step() {
 
 void HeldSpace::countBlock(meta::Store& store, BlockId block, const HoleMap& holes) {
   if (running_.counted.contains(block)) return;
-  std::map<uint64_t, uint64_t, std::greater<>> ends;  // by snapshot
-  uint64_t covered = 0, preimages = 0;
-  auto prefix = meta::key(block.value);
-  for (auto at = store.from(meta::Table::BLOCK, prefix); meta::hasPrefix(*at, prefix); at->next()) {
-    auto k = at->key();
-    if (meta::isPreimageUse(k)) {
-      auto& end = ends[meta::keyNumber(k, 3)];
-      end = std::max(end, meta::decodeNumber(at->value()));
-      ++preimages;
-    } else {
-      auto row = store.row(InodeId(meta::keyNumber(k, 1)), meta::keyNumber(k, 2));
-      covered = std::max<uint64_t>(covered, row.orDefault(meta::RowRecord()).end);
-    }
+  uint64_t preimages = 0;
+  for (auto& claim : meta::claimsOn(store, block)) {
+    if (claim.user.of != meta::BlockUser::SNAPSHOT) continue;
+    ++preimages;
+    running_.bytes[claim.user.id] += claim.bytes(holes);
+    running_.totalBytes += claim.bytes(holes);
   }
   if (preimages > 1) running_.counted.insert(block);
-  for (auto [snapshot, end] : ends) {
-    if (end <= covered) continue;
-    auto bytes = holes.allocated(end) - holes.allocated(covered);
-    running_.bytes[snapshot] += bytes;
-    running_.totalBytes += bytes;
-    covered = end;
-  }
 }
 
 }  // namespace dfs

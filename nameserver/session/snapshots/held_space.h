@@ -1,5 +1,6 @@
 #pragma once
 // The data that only snapshots use (F11). Each block counts once, for the newest snapshot that has it.
+// It reads only the metadata; OldDataMeter subtracts the units that different blocks share.
 //
 // Thread: the loop's. Owner: SnapshotService, for one term.
 // A scan of the pre-images computes it. If that takes several steps, the figures are those of the

@@ -109,11 +109,13 @@ Task<Errno> OffsiteService::serve(TreeClient client, Rpc::SettingsParams::Reader
   for (unsigned i = 0; i < list.size(); ++i) {
     auto& [directory, path] = found[i];
     list[i].setPath(meta::bytesOf(path));
-    describeSettings(meta::settingsOf(store, directory).value(), list[i].initSettings());
+    auto settings = meta::settingsOf(store, directory).value();
+    // They would come back as an administrator's, and run.
+    std::erase_if(settings.schedules, [&store](auto& one) { return meta::isPaused(store, one); });
+    describeSettings(settings, list[i].initSettings());
     auto rule = meta::ruleOf(store, directory);
     if (store.past().rules == 0 || (rule.directory != directory && directory != top)) continue;
-    list[i].initKeepRule().setDays(rule.days);
-    list[i].getKeepRule().setMinAge(rule.minAgeSec);
+    describeRule(rule, meta::isEnforced(store, rule.directory), list[i].initKeepRule());
   }
   co_return Errno::OK;
 }

@@ -18,11 +18,20 @@ inline void describeSchedules(const std::vector<meta::ScheduleRecord>& schedules
   }
 }
 
+inline void describeRule(const meta::KeepRecord& rule, bool enforced,
+                         schema::SetKeeping::Builder to) {
+  to.setDays(rule.days);
+  to.setMinAge(rule.minAgeSec);
+  if (enforced) to.setEnforcement(schema::SetKeeping::Enforcement::ON);
+}
+
 inline void describeSettings(const meta::DirectorySettings& settings,
                              schema::DirectorySettings::Builder to) {
   toWire(settings.limit, to.initLimit());
   describeSchedules(settings.schedules, to.initSchedules(settings.schedules.size()));
   toWire(settings.unknownUpTo, to.initUnknownUpTo());
+  toWire(settings.eachLimit, to.initEachLimit());
+  if (settings.enforcedRule) describeRule(*settings.enforcedRule, true, to.initEnforcedRule());
 }
 
 }  // namespace dfs

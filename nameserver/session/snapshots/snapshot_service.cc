@@ -11,6 +11,7 @@ namespace {
 
 constexpr uint64_t kFreeShareForSnapshots = 10;
 constexpr uint64_t kScheduleRetryMs = 60'000;
+constexpr uint64_t kPausedCheckMs = 10'000;
 constexpr uint64_t kClockSettleMsMax = 3'600'000;
 
 void describeSnapshot(const meta::SnapshotRecord& snapshot, schema::Snapshot::Builder to) {
@@ -107,7 +108,7 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::SnapshotsParams::Read
   meta::Caller user{rightsOf(params.getCredentials()), store};
   for (auto& snapshot : looked) {
     auto path = params.getBelow() ? pathOf(snapshot, client, params) : std::string();
-    snapshot.heldBytes = held_.bytesOf(snapshot);
+    snapshot.heldBytes = meter_.ofSnapshot(snapshot.id, held_.bytesOf(snapshot));
     bool isClosed = path && params.getBelow() && snapshot.home == snapshot.directory &&
                     !user.may(meta::heldInode(store, snapshot.home), meta::kMayRead);
     if (path && params.getBelow() && !isClosed) {
@@ -135,6 +136,8 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::SnapshotsParams::Read
   }
   auto own = meta::schedulesOn(store, directory);
   describeSchedules(own, results.initSchedules(own.size()));
+  for (unsigned i = 0; i < own.size(); ++i)
+    results.getSchedules()[i].setPaused(meta::isPaused(store, own[i]));
   co_return Errno::OK;
 }
 
@@ -240,7 +243,7 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool nee
 
 bool SnapshotService::isShortOfSpace() {
   auto space = cluster_.space(kDefaultPool);
-  auto available = space.bytesFree + queries_.past().sums().bytes;
+  auto available = space.bytesFree + meter_.reclaimable(queries_.past().sums().bytes);
   return space.settled && available < space.bytes / kFreeShareForSnapshots;
 }
 
@@ -313,10 +316,16 @@ Task<bool> SnapshotService::takeScheduled() {
   std::erase_if(failures_, [&store](auto& one) {
     return !meta::findSchedule(store, one.first.first, one.first.second);
   });
+  std::erase_if(pausedUntilMs_, [this](auto& one) { return env_.clock.bootMs() >= one.second; });
   for (auto& schedule : meta::schedulesOn(store, InodeId())) {
-    if (!isDue(schedule)) continue;
-    auto id = co_await change(commandOf(schedule));
     std::pair key(schedule.directory, schedule.everySec);
+    if ((!schedule.owner.admin && pausedUntilMs_.contains(key)) || !isDue(schedule)) continue;
+    if (meta::isPaused(store, schedule)) {
+      failures_.erase(key);
+      pausedUntilMs_[key] = env_.clock.bootMs() + kPausedCheckMs;
+      continue;
+    }
+    auto id = co_await change(commandOf(schedule));
     if (id.ok()) {
       failures_.erase(key);
       continue;
@@ -352,8 +361,8 @@ Task<bool> SnapshotService::collectSome() {
 SnapshotSummary SnapshotService::summary() {
   auto store = queries_.store();
   auto sums = meta::snapshotSums(store);
-  return {sums.count, held_.totalBytes(), meta::schedulesOn(store, InodeId()).size(),
-          failures_.size()};
+  return {sums.count, meter_.ofSnapshots(held_.totalBytes()),
+          meta::schedulesOn(store, InodeId()).size(), failures_.size()};
 }
 
 void SnapshotService::addHealth(std::vector<HealthSentence>& sentences) {

@@ -7,6 +7,7 @@
 
 #include "common/base/clock_watch.h"
 #include "common/base/offsite.h"
+#include "nameserver/blocks/old_data_meter.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/meta/snapshot_table.h"
 #include "nameserver/session/base/tree_requests.h"
@@ -25,7 +26,7 @@ class SnapshotService {
  public:
   SnapshotService(Env& env, Queries& queries, Cluster& cluster, Stamper& stamper,
                   LeaseBarrier& barrier, TreeRequests& requests, Watches& watches,
-                  kj::TaskSet& tasks)
+                  const OldDataMeter& meter, kj::TaskSet& tasks)
       : env_(env),
         queries_(queries),
         cluster_(cluster),
@@ -33,6 +34,7 @@ class SnapshotService {
         barrier_(barrier),
         requests_(requests),
         watches_(watches),
+        meter_(meter),
         tasks_(tasks),
         pins_(env, queries, stamper, requests) {}
   KJ_DISALLOW_COPY(SnapshotService);
@@ -83,9 +85,11 @@ class SnapshotService {
   LeaseBarrier& barrier_;
   TreeRequests& requests_;
   Watches& watches_;
+  const OldDataMeter& meter_;
   kj::TaskSet& tasks_;
   SnapshotPins pins_;
   std::map<std::pair<InodeId, uint32_t>, Failure> failures_;  // by directory and interval
+  std::map<std::pair<InodeId, uint32_t>, uint64_t> pausedUntilMs_;  // then it is checked again
   ClockWatch clockWatch_{env_.clock};
   HeldSpace held_{env_.clock, queries_};
 };

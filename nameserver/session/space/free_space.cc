@@ -6,7 +6,7 @@ namespace dfs {
 
 FreeSpace::FreeSpace(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
                      GracePeriod& grace, QuotaService& quotas, TailTrimmer& tails,
-                     OrphanReaper& reaper)
+                     OrphanReaper& reaper, const OldDataMeter& meter)
     : queries_(queries),
       replicator_(replicator),
       cluster_(cluster),
@@ -14,6 +14,7 @@ FreeSpace::FreeSpace(Env& env, Queries& queries, Replicator& replicator, Cluster
       quotas_(quotas),
       tails_(tails),
       reaper_(reaper),
+      meter_(meter),
       expiry_(env, queries, replicator, cluster, [this]() { return bytesOfRemoved(); }) {}
 
 Task<void> FreeSpace::expireHistory() {
@@ -31,7 +32,8 @@ uint64_t FreeSpace::bytesOfRemoved() {
 
 uint64_t FreeSpace::bytesReclaimable() {
   auto space = cluster_.space(kDefaultPool);
-  return std::min(expiry_.bytesThatGiveWay(), space.bytes - std::min(space.bytes, space.bytesFree));
+  return std::min(meter_.reclaimable(expiry_.bytesThatGiveWay()),
+                  space.bytes - std::min(space.bytes, space.bytesFree));
 }
 
 Task<Errno> FreeSpace::statfs(CallOrigin caller, Rpc::StatfsParams::Reader params,

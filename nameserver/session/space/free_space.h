@@ -16,12 +16,13 @@ class FreeSpace {
   using Rpc = schema::Session;
 
   FreeSpace(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
-            GracePeriod& grace, QuotaService& quotas, TailTrimmer& tails, OrphanReaper& reaper);
+            GracePeriod& grace, QuotaService& quotas, TailTrimmer& tails, OrphanReaper& reaper,
+            const OldDataMeter& meter);
   KJ_DISALLOW_COPY(FreeSpace);
 
   Task<void> expireHistory();  // for ever, from the end of the grace period
   std::vector<HealthSentence> health() { return expiry_.health(); }
-  uint64_t bytesReclaimable();  // of the used space, what history would give up; an upper bound
+  uint64_t bytesReclaimable();  // of the used space, what history would give up
   Task<Errno> statfs(CallOrigin caller, Rpc::StatfsParams::Reader params,
                      Rpc::StatfsResults::Builder results);
 
@@ -36,6 +37,7 @@ class FreeSpace {
   QuotaService& quotas_;
   TailTrimmer& tails_;
   OrphanReaper& reaper_;
+  const OldDataMeter& meter_;
   Expiry expiry_;
 };
 

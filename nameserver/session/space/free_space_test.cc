@@ -9,10 +9,11 @@ struct SpaceAlone : GrantLayer {
   using GrantLayer::GrantLayer;
 
   TreeRequests requests{queries, replicator, {}};
-  QuotaService quotaService{env, queries, stamper, barrier, ledger, quotas, requests};
+  OldDataMeter meter{env.clock, queries, {}};
+  QuotaService quotaService{env, queries, stamper, barrier, ledger, quotas, requests, meter};
   TailTrimmer tails{env, queries, replicator, cluster, table, leases.table()};
   OrphanReaper reaper{env, queries, replicator, cluster, stamper, table, grace, pins, leases};
-  FreeSpace space{env, queries, replicator, cluster, grace, quotaService, tails, reaper};
+  FreeSpace space{env, queries, replicator, cluster, grace, quotaService, tails, reaper, meter};
 };
 
 TEST(FreeSpace, StatfsCombinesTheStoresSpaceWithTheMetadatasCounts) {

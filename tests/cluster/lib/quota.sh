@@ -12,6 +12,14 @@ overwrite() { echo "$RANDOM in place" | dd of="$1" bs=100 seek=1 conv=notrunc st
 exceeds() { ends_with 1 'quota exceeded' "$@"; }
 manifest() { python3 "$(dirname "${BASH_SOURCE[0]}")/../../compat/tree.py" manifest "$1"; }
 checksum() { (cd "$1" && find . -type f -print0 | xargs -0 -P 16 -n 32 cksum | sort | sha256sum); }
+audited() { until_true 20 grep -qa "audit: .*$1" "$ROOT"/c/log/* || fail "no audit line '$1'"; }
+reload_metadata() { # from a backup
+  ask dump "$ROOT/names.dump" > /dev/null
+  dev down > /dev/null
+  rm -r "$ROOT"/c/name?
+  load_backup "$ROOT/names.dump" --data "$ROOT/c/name1" --yes > /dev/null
+  up
+}
 
 admit_users() {
   umask 022

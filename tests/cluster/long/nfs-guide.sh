@@ -27,7 +27,8 @@ on host1 "cd /srv/old/home/bob && touch -r diary /run/time && echo SECRET > diar
 ends_with 0 bob/diary guide '^rsync .*-nci'
 
 say "homes"
-ends_with 0 '50.0 GiB .*/home/bob' guide '^dfs quota set /mnt/dfs/home'
+guide '^dfs quota set /mnt/dfs/home'
+ends_with 0 '50.0 GiB .*/home/bob' on host1 'dfs quota ls /mnt/dfs/home'
 guide '^dfs snapshot schedule'
 until_true 60 on host1 "ls /mnt/dfs/home/ann/.snap | grep -q auto-1h" || fail "no snapshot"
 as ann 'echo second > /mnt/dfs/home/ann/thesis'
@@ -42,6 +43,7 @@ say "scratch"
 for command in '^install .*scratch' '^dfs quota set /mnt/dfs/scratch' '^dfs keep'; do guide "$command"; done
 as bob 'cd /mnt/dfs/scratch; mkdir bob; echo old > bob/old; touch -d "40 days ago" bob/old; touch bob/new'
 ends_with 5 '' as bob 'dfs snapshot create /mnt/dfs/scratch/bob mine'
+ends_with 5 enforced as bob 'dfs keep /mnt/dfs/scratch/bob --days 30'
 guide '^find'
 [ "$(on host1 'ls /mnt/dfs/scratch/bob')" = new ]
 ends_with 0 ' 0 entries' guide '^dfs du --history'
