@@ -21,7 +21,7 @@ struct ClientRates {
   double calls = 0;     // to the name server, which counts these itself
   bool counts = false;  // false: it is too old to report `programs`
   std::vector<ProgramRates> programs;
-  bool obeysLimits = false;
+  bool obeysLimits = true;  // also if the name server is too old to tell
 };
 
 struct LimitRates {

@@ -56,7 +56,7 @@ struct Mount {
   uint32_t schema = kSchema;
   std::map<std::string, uint64_t> requests;  // from the kernel: by kind, and kAllRequests
   Client client;
-  std::vector<PendingRequest> waiting;  // oldest first
+  std::vector<PendingRequest> waiting;  // oldest first, then the limited ones
 };
 
 std::string toJson(const Client& client);

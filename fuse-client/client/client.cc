@@ -109,6 +109,7 @@ Client::Client(Env& env, VfsOptions options)
       history_(metadata_, reader_.readAhead(), refs_, writes_, pastTree_, snaps_, router_, soft_),
       snapshots_(env, metadata_, pastTree_, soft_, options_.readOnly),
       offsite_(metadata_, soft_),
+      limits_(metadata_, soft_),
       openRights_(session_, router_, privileges_),
       housekeeper_(env, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
                    tasks_, options_.memoryBytes / 8),
@@ -398,6 +399,17 @@ kj::Promise<Outcome<Vfs::Opened>> Client::openPermitted(InodeId ino, int flags, 
     });
   }
   return soft_(openFiles_.open(ino, flags, kj::mv(caller)));
+}
+
+bool Client::isContended(InodeId ino) {
+  auto* file = files_.findActive(ino);
+  if (file == nullptr) return true;  // it is in history, where its users are not known
+  return file->kernel().waitsForKernel() || files_.hasSeveralUsers(*file) ||
+         (file->lease().recalled() && file->appends().expectsRest());
+}
+
+void Client::setWriteDelayed(InodeId ino, bool delayed) {
+  if (auto* file = files_.findActive(ino)) file->appends().setDelayed(delayed);
 }
 
 kj::Promise<Errno> Client::release(FileHandle handle) {

@@ -16,6 +16,7 @@
 #include "fuse-client/history/snapshot_client.h"
 #include "fuse-client/meta/access_sender.h"
 #include "fuse-client/ops/kernel_calls.h"
+#include "fuse-client/ops/limit_client.h"
 #include "fuse-client/ops/lock_calls.h"
 #include "fuse-client/ops/quota_client.h"
 #include "fuse-client/ops/read_calls.h"
@@ -99,6 +100,7 @@ class Client final : public Vfs {
   Quotas& quotas() override { return quotas_; }
   Snapshots& snapshots() override { return snapshots_; }
   Offsite& offsite() override { return offsite_; }
+  LoadLimits& loadLimits() override { return limits_; }
   void setKernel(KernelCaches& kernel) override;
   void setCallers(Callers& callers) override;
   kj::Promise<void> attach() override { return lifecycle_.start(); }
@@ -111,7 +113,13 @@ class Client final : public Vfs {
   StateTransfer& transfer() override { return transfer_; }
   void countLoad(uint32_t uid, std::string_view program, const LoadCounts& counts) override {
     session_.load().count(uid, program, counts);
+    session_.throttle().charge(uid, counts);
   }
+  const LoadThrottle* throttle() override {
+    return session_.throttle().empty() ? nullptr : &session_.throttle();
+  }
+  bool isContended(InodeId ino) override;
+  void setWriteDelayed(InodeId ino, bool delayed) override;
   std::string describe() override;
 
  private:
@@ -193,6 +201,7 @@ class Client final : public Vfs {
   HistoryView history_;
   SnapshotClient snapshots_;
   OffsiteClient offsite_;
+  LimitClient limits_;
   // client/
   OpenRights openRights_;
   Housekeeper housekeeper_;

@@ -150,6 +150,13 @@ bool FileTable::mayTakeError(File& file, FileHandle handle) {
          (open->flags & O_ACCMODE) != O_RDONLY;
 }
 
+bool FileTable::hasSeveralUsers(const File& file) const {
+  if (file.openCount() < 2) return false;
+  auto uid = handles_.at(*file.handles().begin()).uid;
+  auto isAnothers = [&](FileHandle handle) { return handles_.at(handle).uid != uid; };
+  return uid == kUnknownUid || std::ranges::any_of(file.handles(), isAnothers);
+}
+
 bool FileTable::hasFailedHandle(const File& file) const {
   return !failed_.empty() && std::ranges::any_of(file.handles(), [this](FileHandle handle) {
     return hasFailed(handle);
@@ -248,6 +255,7 @@ void FileTable::save(FileHandle number, schema::ClientState::Handle::Builder to)
   to.setIno(handle.file->ino().value);
   to.setFlags(handle.flags);
   to.setDirect(handle.direct);
+  to.setUid(handle.uid);
   to.setFailed(hasFailed(number));
 }
 
@@ -274,7 +282,7 @@ void FileTable::restore(schema::ClientState::Reader from, uint64_t era) {
   for (auto saved : from.getHandles()) {
     nextHandle_ = saved.getNumber();
     open({get(InodeId(saved.getIno())), saved.getFlags(), saved.getOutlivedSession() ? 0 : era,
-          saved.getDirect()});
+          saved.getDirect(), 0, saved.getUid()});
     if (saved.getFailed()) fail(saved.getNumber());
   }
   nextHandle_ = from.getNextHandle();

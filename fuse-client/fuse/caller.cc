@@ -142,6 +142,19 @@ kj::Maybe<ThreadState> ProcCallerStatus::thread(int32_t tid) {
   return state;
 }
 
+SystemCall ProcCallerStatus::systemCall(int32_t tid) {
+  constexpr useconds_t kFallAsleepUs = 50;
+  if (tid == 0) return SystemCall::UNSEEN;
+  auto path = "/proc/" + std::to_string(tid) + "/syscall";
+  std::string line;
+  std::getline(std::ifstream(path), line);
+  if (line == "running") {  // its request has woken this thread, which took its processor
+    usleep(kFallAsleepUs);
+    std::getline(std::ifstream(path), line);
+  }
+  return classifySystemCall(line);
+}
+
 InCall ProcCallerStatus::truncating(int32_t tid) {
   return isInCall(tid, kFtruncates);
 }

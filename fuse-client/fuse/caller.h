@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: Mount. Behind an interface because a fake kernel's callers have no /proc.
 
 #include "fuse-client/fuse/status_files.h"
+#include "fuse-client/fuse/system_call.h"
 #include "fuse-client/vfs/vfs.h"
 
 #include <cstdint>
@@ -27,6 +28,8 @@ class CallerStatus : public Callers {
   virtual uint32_t process(int32_t tid) { return static_cast<uint32_t>(tid); }
   // The thread's process id; 0 if it cannot be seen.
   virtual std::string program(int32_t /*tid*/) { return {}; }  // that process's name, or empty
+  virtual SystemCall systemCall(int32_t /*tid*/) { return SystemCall::UNSEEN; }
+  // REQUIRES: it waits for the answer to a GETATTR or LOOKUP. During an exec, asking would block.
 };
 
 class ProcCallerStatus final : public CallerStatus {
@@ -43,6 +46,7 @@ class ProcCallerStatus final : public CallerStatus {
   InCall seeking(int32_t tid) override;
   uint32_t process(int32_t tid) override;
   std::string program(int32_t tid) override;
+  SystemCall systemCall(int32_t tid) override;
 
  private:
   std::unordered_map<int32_t, uint32_t> processes_;  // by thread; verified at each use

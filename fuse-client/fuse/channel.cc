@@ -3,6 +3,7 @@
 #include "common/base/limits.h"
 #include "common/base/shared_bytes.h"
 #include "fuse-client/fuse/newer_requests.h"
+#include "fuse-client/fuse/request_pacer.h"
 
 #define FUSE_USE_VERSION 314
 #include <fcntl.h>
@@ -181,13 +182,19 @@ bool FuseChannel::receive() {
   return true;
 }
 
-void FuseChannel::admit(kj::ArrayPtr<kj::byte> request) {
+void FuseChannel::paceBy(RequestPacer& pacer) {
+  pacer_ = &pacer;
+  pacer.resumeBy([this](kj::ArrayPtr<kj::byte> request) { admit(request, false); });
+}
+
+void FuseChannel::admit(kj::ArrayPtr<kj::byte> request, bool mayDelay) {
   KJ_IF_MAYBE(filter, filter_) {
     auto head = headerOf(request);
     auto verdict = (*filter)(head.opcode, static_cast<int32_t>(head.pid));
     if (verdict == Verdict::HOLD) return held_.push_back(kj::heapArray(request.asConst()));
     if (verdict == Verdict::REFUSE) return refuse(head.unique);
   }
+  if (mayDelay && pacer_ != nullptr && pacer_->take(request)) return;
   dispatch(request);
 }
 
@@ -278,6 +285,7 @@ void FuseChannel::release(kj::FunctionParam<bool(uint64_t node)> isWanted) {
 
 void FuseChannel::setFilter(kj::Maybe<Filter> filter) {
   filter_ = kj::mv(filter);
+  if (pacer_ != nullptr) pacer_->resumeAll();
   for (auto unique : std::exchange(interrupted_, {})) refuse(unique);
   for (auto& request : std::exchange(held_, {})) admit(request);
 }

@@ -25,6 +25,8 @@ struct fuse_lowlevel_ops;
 
 namespace dfs {
 
+class RequestPacer;
+
 struct MountFlags {
   std::vector<std::string> options;  // as after -o, for libfuse and the kernel
 };
@@ -58,12 +60,13 @@ class FuseChannel {
   fuse_session* session() { return session_; }
   const RequestCounts& requests() const { return requests_; }
   RequestCounts& requests() { return requests_; }
+  void paceBy(RequestPacer& pacer);  // which outlives this object, and is stopped before it goes
 
   // --- remounts and crashes
   enum class Verdict { SERVE, HOLD, REFUSE };  // the last with EIO
   using Filter = kj::Function<Verdict(uint32_t opcode, int32_t tid)>;
   void setFilter(kj::Maybe<Filter> filter);
-  // For the requests that are held, and all later ones. Without one, all are served.
+  // For the requests that are held or delayed, and all later ones. Without one, all are served.
   void release(kj::FunctionParam<bool(uint64_t node)> isWanted);  // serves some of the held ones
   void logIn(RequestLog& log);  // REQUIRES: before any request, and for one channel of this thread
   void save(schema::FuseState::Builder to) const;  // the connection
@@ -78,7 +81,7 @@ class FuseChannel {
   // What is mounted there now is this session.
   bool receive();
   // One request; false when there is none now.
-  void admit(kj::ArrayPtr<kj::byte> request);
+  void admit(kj::ArrayPtr<kj::byte> request, bool mayDelay = true);
   void refuse(uint64_t unique);
   void dispatch(kj::ArrayPtr<kj::byte> request);
   void replayInit(schema::FuseState::Reader from);
@@ -96,6 +99,7 @@ class FuseChannel {
   kj::Array<kj::byte> init_;
   uint64_t initReplyFlags_ = 0;  // of the first reply, which the kernel goes by
   kj::Maybe<Filter> filter_;
+  RequestPacer* pacer_ = nullptr;
   std::vector<uint64_t> interrupted_;      // by a crash
   std::vector<kj::Array<kj::byte>> held_;  // oldest first
   RequestCounts requests_;

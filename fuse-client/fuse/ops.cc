@@ -36,6 +36,13 @@ void with(fuse_req_t req, Work&& work, InterruptWatch::Kind kind = InterruptWatc
       ops.serving(), req, [&](Request& r) { return work(ops, r); }, kind);
 }
 
+template <typename Work> void withAttributesOf(fuse_req_t req, fuse_ino_t node, Work&& work) {
+  // What the kernel asks only because of a limit is nobody's load.
+  auto& ops = opsOf(req);
+  if (ops.pacer().policy().mayCacheAttributes(node)) return with(req, work);
+  serve(ops.serving(), req, [&](Request& r) { return work(ops, r); });
+}
+
 void init(void* ops, fuse_conn_info* connection) {
   // None of libfuse's defaults counts: they change between its versions, and a remount must arrive at the same flags (U4).
   // No WRITEBACK_CACHE: with it the kernel trusts its own size and times for ever. No EXPLICIT_INVAL_DATA: pages go when times change
@@ -70,7 +77,7 @@ void forgetMulti(fuse_req_t req, size_t count, fuse_forget_data* forgets) {
 }
 void getattr(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
   if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->getattr(req, ino)) return;
-  with(req, [&](FuseOps& o, Request& r) {
+  withAttributesOf(req, ino, [&](FuseOps& o, Request& r) {
     if (fi != nullptr && fi->fh == kStatxHandle) return o.statx(r, o.inode(ino));
     // With a descriptor the kernel asks only before it reads, or seeks from the end.
     kj::Maybe<FileHandle> toRead;
@@ -243,7 +250,8 @@ void setxattr(fuse_req_t req, fuse_ino_t ino, const char* name, const char* valu
 }
 void getxattr(fuse_req_t req, fuse_ino_t ino, const char* name, size_t room) {
   if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->getxattr(req, ino)) return;
-  with(req, [&](FuseOps& o, Request& r) { return o.getxattr(r, o.inode(ino), name, room); });
+  withAttributesOf(req, ino,
+                   [&](FuseOps& o, Request& r) { return o.getxattr(r, o.inode(ino), name, room); });
 }
 void listxattr(fuse_req_t req, fuse_ino_t ino, size_t room) {
   with(req, [&](FuseOps& o, Request& r) { return o.listxattr(r, o.inode(ino), room); });
@@ -317,6 +325,7 @@ void FuseOps::forget(fuse_ino_t node, uint64_t lookups) {
 
 void FuseOps::stop() {
   serving_.tasks = nullptr;
+  pacer_.stop();
 }
 
 Caller FuseOps::callerOf(const Request& r, bool withRights) {

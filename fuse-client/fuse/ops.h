@@ -12,6 +12,7 @@
 #include "fuse-client/fuse/program_names.h"
 #include "fuse-client/fuse/request.h"
 #include "fuse-client/fuse/request_counts.h"
+#include "fuse-client/fuse/request_pacer.h"
 #include "fuse-client/vfs/vfs.h"
 
 namespace dfs {
@@ -100,6 +101,7 @@ class FuseOps {
     vfs_.countLoad(caller.uid, programs_.of(caller.pid, serving_.timer.now()), counts);
   }
   Serving& serving() { return serving_; }
+  RequestPacer& pacer() { return pacer_; }
   void stop();
   // Drops all work under way: each request is answered with EIO, and so is each that comes later.
   // REQUIRES: not called by that work.
@@ -138,6 +140,7 @@ class FuseOps {
   NameListings nameListings_;
   Errno unreportedSyncError_ = Errno::OK;
   Serving serving_;
+  RequestPacer pacer_{vfs_, serving_.timer, callers_};
 };
 
 FileLock posixLock(const struct flock& lock, uint64_t owner);

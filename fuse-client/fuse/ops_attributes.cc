@@ -94,7 +94,8 @@ fuse_entry_param toEntry(const Attr& attr) {
 double FuseOps::timeoutSec(fuse_ino_t node, Attr& attr) {
   // A directory by its first number alone: that is the one by which it ends.
   if (node != FUSE_ROOT_ID && node != attr.ino.value) return 0;
-  return static_cast<double>(vfs_.timeoutMs(attr)) / 1000;
+  auto ms = vfs_.timeoutMs(attr);
+  return pacer_.policy().mayCacheAttributes(node) ? static_cast<double>(ms) / 1000 : 0;
 }
 
 Task<void> FuseOps::syncForUmount() {

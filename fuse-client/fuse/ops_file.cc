@@ -37,6 +37,7 @@ Task<void> FuseOps::create(Request& r, fuse_ino_t parent, std::string name, mode
   }
   fill(fi, made->opened);
   auto entry = toEntry(made->attr);
+  pacer_.policy().created(entry.ino, r.context().uid);
   entry.entry_timeout = nameTimeoutSec(parent, name, made->attr.ino);
   entry.attr_timeout = timeoutSec(entry.ino, made->attr);
   auto tid = r.context().pid;

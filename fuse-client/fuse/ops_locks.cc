@@ -78,7 +78,7 @@ Task<void> FuseOps::getlk(Request& r, FileHandle handle, FileLock lock) {
 Task<void> FuseOps::addLockHolders(status::Mount& mount, uint32_t uid) {
   std::map<size_t, fuse_lk_in> waits;  // by index in mount.waiting, which has the same order
   auto open = serving_.open.all().begin();
-  for (size_t i = 0; i < mount.waiting.size(); ++i, ++open) {
+  for (size_t i = 0; i < mount.waiting.size() && !mount.waiting[i].limited; ++i, ++open) {
     LockRequest request{};
     if (open->lockWait.size() < sizeof request) continue;
     memcpy(&request, open->lockWait.data(), sizeof request);

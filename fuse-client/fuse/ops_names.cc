@@ -10,7 +10,8 @@ double FuseOps::nameTimeoutSec(fuse_ino_t parent, const std::string& name, Inode
   auto directory = inode(parent);
   if (parent != FUSE_ROOT_ID && parent != places_.nodeOf(directory)) return 0;
   bool isFirst = parent == FUSE_ROOT_ID || parent == directory.value;
-  return static_cast<double>(vfs_.nameTimeoutMs(directory, name, ino, isFirst)) / 1000;
+  auto ms = vfs_.nameTimeoutMs(directory, name, ino, isFirst);
+  return pacer_.policy().mayCacheName(ino.value) ? static_cast<double>(ms) / 1000 : 0;
 }
 
 void FuseOps::noteTimeouts(int32_t tid, const fuse_entry_param& told, InodeId ino) {
@@ -58,6 +59,7 @@ Task<void> FuseOps::lookup(Request& r, fuse_ino_t parent, std::string name) {
       co_return;
     }
   }
+  if (found.ok()) pacer_.policy().found(found->ino.value, r.context().pid);
   replyEntry(r, kj::mv(found), parent, name, false);
 }
 

@@ -44,6 +44,15 @@ status::Mount FuseOps::statistics() {
                              .inode = inode(one.node).value,
                              .ms = ms});
   }
+  for (auto& one : pacer_.delayed()) {
+    if (mount.waiting.size() == kWaitingMax) break;
+    auto ms = static_cast<uint64_t>((serving_.timer.now() - one.since) / kj::MILLISECONDS);
+    mount.waiting.push_back({.request = RequestCounts::nameOf(one.request.opcode),
+                             .thread = one.request.tid,
+                             .inode = inode(one.request.node).value,
+                             .ms = ms,
+                             .limited = true});
+  }
   return mount;
 }
 

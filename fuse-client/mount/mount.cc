@@ -122,6 +122,7 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
       channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)) {
   vfs_->setCallers(callers_);
   ops_.countedBy(channel_.requests());
+  channel_.paceBy(ops_.pacer());
   ops_.setMaxRead(options.maxRead());
   ops_.setSelinux(maySelinuxBeOn());
   if (options.supervisor < 0) return;
@@ -168,6 +169,8 @@ void Mount::makeInvalidator() {
                                        env_.clock.timer());
   invalidator_->setRoot(vfs_->root());
   ops_.setProbe(invalidator_->probe());
+  ops_.pacer().policy().setKernel(*invalidator_);
+  ops_.pacer().exempt([this](int32_t tid) { return invalidator_->probe().isOwnThread(tid); });
   if (recovers()) ops_.recordIn(recovery_->recorder());
 }
 

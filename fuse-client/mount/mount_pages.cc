@@ -30,7 +30,7 @@ std::string metricsOf(const status::Mount& all) {
   out.counter("dfs_mount_recoveries_total", "Crashes that the mount has survived",
               all.client.recoveries);
   out.gauge("dfs_mount_waiting", "Requests in progress", static_cast<double>(waiting.size()));
-  double longest = waiting.empty() ? 0 : waiting.front().ms;
+  double longest = waiting.empty() || waiting.front().limited ? 0 : waiting.front().ms;
   out.gauge("dfs_mount_waiting_seconds", "Age of the oldest request in progress", longest / 1000);
   return out.finish();
 }

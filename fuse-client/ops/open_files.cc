@@ -32,8 +32,8 @@ Vfs::Opened OpenFiles::newHandle(kj::Own<File> file, int flags, const Caller& ca
     direct = direct || parallel;
   }
   bool keepCache = !file->kernel().cache().stale;
-  return {files_.open({kj::mv(file), flags, session_.era(), direct, caller.request}), keepCache,
-          direct, parallel};
+  return {files_.open({kj::mv(file), flags, session_.era(), direct, caller.request, caller.uid}),
+          keepCache, direct, parallel};
 }
 
 kj::Promise<Outcome<Vfs::Opened>> OpenFiles::open(InodeId ino, int flags, Caller caller) {

@@ -42,6 +42,7 @@ Task<Outcome<std::vector<TreeEntry>>> DirectoryReader::next(uint32_t entriesMax)
   auto err = co_await tree_.may(*directory_, kToRead | kToSearch);
   if (err != Errno::OK) co_return err;
   tree_.countOperation();
+  if (tree_.isOverLimit()) co_await tree_.awaitLimit();
   auto& vfs = tree_.vfs();
   std::optional<Caller> viewer;
   if (entries_ == Entries::WITH_SNAPSHOTS && !tree_.hidesHistory() &&

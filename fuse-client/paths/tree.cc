@@ -9,9 +9,20 @@
 #include <cstdio>
 
 namespace dfs {
+namespace {
+
+template <typename T> kj::Promise<T> withinLimit(const Tree& tree, kj::Promise<T> change) {
+  // The change is not put off, since what its caller has checked would grow old. Its result waits.
+  if (!tree.isOverLimit()) return change;
+  return kj::Promise<void>(tree.awaitLimit())
+      .then([running = change.eagerlyEvaluate(nullptr)]() mutable { return kj::mv(running); });
+}
+
+}  // namespace
 
 Task<Outcome<OpenFile>> Tree::open(HeldInode file, int flags) {
   countOperation();
+  if (isOverLimit()) co_await awaitLimit();
   if (!file.isFile()) co_return file.isDirectory() ? Errno::IS_DIR : Errno::INVAL;
   flags &= O_ACCMODE;
   uint32_t want = (flags != O_WRONLY ? kToRead : 0) | (flags != O_RDONLY ? kToWrite : 0);
@@ -33,14 +44,14 @@ kj::Promise<Outcome<OpenFile>> Tree::create(HeldInode directory, std::string nam
   };
   int flags = name.empty() ? O_RDWR : O_RDWR | O_CREAT | O_EXCL;
   auto made = vfs().create(directory->ino, kj::mv(name), mode, flags, caller_);
-  return host_->toTheEnd(made.then(kj::mv(take)).attach(kj::mv(directory)));
+  return withinLimit(*this, host_->toTheEnd(made.then(kj::mv(take)).attach(kj::mv(directory))));
 }
 
 kj::Promise<Outcome<HeldInode>> Tree::makeDirectory(Spot spot, uint32_t mode) {
   countOperation();
   if (spot.inode) return Outcome<HeldInode>(Errno::EXIST);
   auto made = vfs().mkdir(spot.directory->ino, spot.name, mode, caller_);
-  return hold(host(), made.attach(kj::mv(spot)));
+  return withinLimit(*this, hold(host(), made.attach(kj::mv(spot))));
 }
 
 Task<Outcome<HeldInode>> Tree::makeDirectories(std::string path) {
@@ -68,7 +79,7 @@ kj::Promise<Errno> Tree::remove(Spot spot) {
   auto removed = spot.inode->isDirectory()
                      ? vfs().rmdir(spot.directory->ino, spot.name, caller_)
                      : vfs().unlink(spot.directory->ino, spot.name, caller_, {spot.expected()});
-  return removed.attach(kj::mv(spot.directory));
+  return withinLimit(*this, removed.attach(kj::mv(spot.directory)));
 }
 
 kj::Promise<Errno> Tree::move(Spot from, Spot to, bool replace) {
@@ -77,7 +88,7 @@ kj::Promise<Errno> Tree::move(Spot from, Spot to, bool replace) {
   auto moved =
       vfs().rename(from.directory->ino, from.name, to.directory->ino, to.name,
                    replace ? 0 : RENAME_NOREPLACE, caller_, {from.expected(), to.expected()});
-  return moved.attach(kj::mv(from), kj::mv(to));
+  return withinLimit(*this, moved.attach(kj::mv(from), kj::mv(to)));
 }
 
 kj::Promise<Errno> Tree::sync(HeldInode directory) {

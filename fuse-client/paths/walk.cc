@@ -64,6 +64,7 @@ Task<Outcome<Spot>> Tree::spotIn(HeldInode directory, std::string name) {
   auto err = co_await may(*directory, kToSearch);
   if (err != Errno::OK) co_return err;
   countOperation();
+  if (isOverLimit()) co_await awaitLimit();
   auto found = co_await hold(host(), vfs().lookup(directory->ino, name));
   if (found.err() == Errno::NO_ENT) co_return Spot{directory, name, std::nullopt};
   if (!found.ok()) co_return found.err();

@@ -199,6 +199,7 @@ Task<bool> Session::attachOnce() {
   request.setReservesQuota(true);
   request.setChargesHoles(true);
   request.setPredictsRestrictions(true);
+  request.setObeysLimits(true);
   request.setRecoveries(recoveries_);
   if (!options_.programVersion.empty()) request.setProgramVersion(options_.programVersion.c_str());
   // For people; of a long path its end says more.
@@ -260,6 +261,7 @@ Task<bool> Session::attachOnce() {
     KJ_LOG(WARNING, "this machine has joined again with another --path; unmount and mount again");
   }
   if (answer.hasRestrictions()) lockout_.arm();
+  throttle_.setShares(fromWire(answer.getShares()));
   takesGranted_ = answer.getTakesGranted();
   delaysNames_ = answer.getDelaysNames();
   listener_->attached(delaysNames_ && answer.getTakesOrdered());
@@ -346,7 +348,10 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
     uint64_t mine = ++renewalsSent_;
     auto request = client.renewRequest();
     request.setStalledChain(static_cast<uint32_t>(chainWaits_.stalled(sentMs).value));
-    if (auto report = load_.take(sentMs)) toWire(*report, request.initLoad());
+    if (auto report = load_.take(sentMs)) {
+      toWire(*report, request.initLoad());
+      if (!throttle_.empty()) toWire(throttle_.takeUsed(report->ms), request.initSharesUsed());
+    }
     kj::Promise<capnp::Response<schema::Session::RenewResults>> sent = request.send();
     auto answer = co_await withTimeout(env_, kSilenceMs, kj::mv(sent));
     if (number != attachCount_) co_return;
@@ -359,6 +364,7 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
     extendLease(sentMs, answer.getLeaseMs());
     listener_->renewed(sentMs, answer.getDrop(), answer.getRoom());
     if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
+    throttle_.setShares(fromWire(answer.getShares()));
     heard_.index = kj::max(heard_.index, answer.getIndex());
     if (answer.getActiveMs() != 0) heard_.activeMs = answer.getActiveMs();
     if (!ending_) record();

@@ -23,6 +23,7 @@
 #include "fuse-client/remote/predecessors.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/session_listener.h"
+#include "fuse-client/vfs/load_throttle.h"
 #include "fuse-client/vfs/lockout.h"
 #include "fuse-client/vfs/state_transfer.h"
 
@@ -137,6 +138,7 @@ class Session {
 
   // --- statistics
   LoadMeter& load() { return load_; }  // renewals report it
+  LoadThrottle& throttle() { return throttle_; }
   void countCall() { ++calls_; }
   uint64_t calls() const { return calls_; }  // without renewals and the view's
   size_t requestsInFlight() const { return window_.underWay(); }
@@ -203,6 +205,7 @@ class Session {
   View view_;
   uint64_t sessionView_ = 0;
   LoadMeter load_{env_.clock.bootMs()};
+  LoadThrottle throttle_{env_.clock.timer()};
   uint64_t calls_ = 0;
   uint64_t changes_ = 0;
   uint64_t lastChangeMs_ = 0;

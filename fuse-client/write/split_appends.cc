@@ -48,6 +48,7 @@ Task<void> SplitAppends::awaitRest(LeasedFile leased, uint64_t request, int32_t 
   while (clock_.bootMs() < until && file.appends().count() == seen && mayGoOn()) {
     auto late = clock_.timer().afterDelay((until - clock_.bootMs()) * kj::MILLISECONDS);
     co_await late.exclusiveJoin(next()).exclusiveJoin(file.appends().next());
+    if (file.appends().isDelayed()) until = clock_.bootMs() + kRestMs;  // a recall ends the delay
     // On a busy machine it may not have had a processor yet.
     if (clock_.bootMs() >= until && clock_.bootMs() < from + kSplitAppendMsMax &&
         mayBeInCall(tid, ranNs)) {

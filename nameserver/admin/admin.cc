@@ -257,7 +257,9 @@ Task<void> Admin::settle(Ctx<schema::Admin::SettleParams, schema::Admin::SettleR
 
 Task<void> Admin::load(Ctx<schema::Admin::LoadParams, schema::Admin::LoadResults> context) {
   co_await replicator_.confirm();
-  context.getResults().setJson(toJson(sessions_.reports().load()).c_str());
+  auto report = sessions_.reports().load();
+  report.limits = sessions_.loadLimits();
+  context.getResults().setJson(toJson(report).c_str());
 }
 
 Task<void> Admin::locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResults> context) {

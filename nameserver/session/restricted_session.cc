@@ -1,6 +1,6 @@
 #include "nameserver/session/restricted_session.h"
 
-#include "common/base/load.h"
+#include "common/base/load_limit.h"
 #include "nameserver/session/commands/needs.h"
 
 #include <functional>
@@ -64,6 +64,8 @@ class RestrictedSession final : public schema::Session::Server {
     request.setStalledChain(context.getParams().getStalledChain());
     if (context.getParams().hasLoad())
       toWire(fromWire(context.getParams().getLoad()), request.initLoad());
+    if (context.getParams().hasSharesUsed())
+      dfs::toWire(fromWire(context.getParams().getSharesUsed()), request.initSharesUsed());
     return pass(context, kj::mv(request));
   }
   kj::Promise<void> granted(GrantedContext context) override {
@@ -422,6 +424,8 @@ class RestrictedSession final : public schema::Session::Server {
   }
   kj::Promise<void> offsite(OffsiteContext context) override { return forbid(context); }
   kj::Promise<void> changeOffsite(ChangeOffsiteContext context) override { return forbid(context); }
+  kj::Promise<void> loadLimits(LoadLimitsContext context) override { return forbid(context); }
+  kj::Promise<void> setLoadLimit(SetLoadLimitContext context) override { return forbid(context); }
   kj::Promise<void> settings(SettingsContext context) override { return forbid(context); }
   kj::Promise<void> reserve(ReserveContext context) override {
     auto params = context.getParams();

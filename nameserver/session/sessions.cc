@@ -59,6 +59,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       snapshots_(env, queries, cluster, stamper_, barrier_, treeRequests_, caches_.watches(),
                  oldData_, tasks_),
       offsite_(queries, stamper_, table_, barrier_, treeRequests_),
+      limits_(clock_, queries, stamper_, table_, treeRequests_),
       snapshotFence_(env, queries, cluster),
       restoredBlocks_(env, queries, cluster),
       holes_(env, queries, replicator, cluster, stamper_, table_, leases_, caches_.watches(),
@@ -249,6 +250,8 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE_CONFIRMED(offsite, Offsite, offsite_)
   DFS_ROUTE_CONFIRMED(changeOffsite, ChangeOffsite, offsite_)
   DFS_ROUTE_CONFIRMED(settings, Settings, offsite_)
+  DFS_ROUTE_CONFIRMED(loadLimits, LoadLimits, limits_)
+  DFS_ROUTE_CONFIRMED(setLoadLimit, SetLoadLimit, limits_)
 #undef DFS_ROUTE
 #undef DFS_ROUTE_CONFIRMED
 
@@ -269,6 +272,8 @@ class Sessions::SessionRouter final : public schema::Session::Server {
     auto results = context.getResults();
     auto audited = [&](LiveSession& session) {
       count(session, params);
+      if constexpr (std::is_same_v<Context, RenewContext>)
+        owner_->get().limits_.renewed(session, params, results);
       return owner_->get().audit_.around(session, params, results, [&]() -> kj::Promise<Errno> {
         return handle(params, results);
       });
@@ -339,6 +344,7 @@ class Sessions::NameServerRouter final : public schema::NameServer::Server {
           results.setErr(attached.err());
           if (!attached.ok()) return;
           owner.table_.extendCacheRight(attached->origin.session, kMemoryPeriodMs);
+          owner.limits_.attached(attached->origin.session, results);
           results.setSession(capabilityFor(*owner.self_, *attached));
         }));
   }

@@ -9,6 +9,7 @@
 #include "nameserver/session/calls/client_recovery.h"
 #include "nameserver/session/calls/command_audit.h"
 #include "nameserver/session/calls/history_service.h"
+#include "nameserver/session/calls/limit_service.h"
 #include "nameserver/session/calls/metadata_reads.h"
 #include "nameserver/session/calls/session_lifecycle.h"
 #include "nameserver/session/calls/storage_calls.h"
@@ -62,6 +63,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   SessionReports& reports() { return reports_; }
   std::vector<HealthSentence> health();
   const LoadTotals& loadTotals() const { return loadTotals_; }
+  std::vector<status::LimitRates> loadLimits() { return limits_.summary(); }
   uint64_t bytesReclaimable() { return freeSpace_.bytesReclaimable(); }
   const OldDataMeter& oldData() const { return oldData_; }
   QuotaSummary quotaSummary() { return quotas_.summary(); }
@@ -104,6 +106,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   QuotaService quotas_;
   SnapshotService snapshots_;
   OffsiteService offsite_;
+  LimitService limits_;
   SnapshotFence snapshotFence_;
   RestoredBlocks restoredBlocks_;
   HoleAudit holes_;

@@ -434,7 +434,28 @@ unrestricted machine; in an open one, other users see their own programs.
 	Print _N_ reports, one a second.
 
 *--json*
-	Print each report as one line of JSON: rows, uncounted (older clients) and omittedClients (beyond the 128 busiest, or 32 of a machine).
+	Print each report as one line of JSON: rows (with userLimit and machineLimit), uncounted and olderClients (too old to count, and to
+	obey limits) and omittedClients (beyond the 128 busiest, or 32 of a machine).
+
+# DFS LIMIT
+
+Caps what *dfs top* counts, for a user on all machines together or for all users of a machine. Mounts, gateways and file commands obey by
+making those programs wait; clients that are too old for that are named. It needs root, or the owner of the cluster's root directory, on
+an unrestricted machine.
+
+*dfs limit set* {*--user* _USER_ | *--machine* _NAME_} [*--ops* _N_] [*--read* _SIZE_] [*--write* _SIZE_] [*--for* _TIME_] [_PATH_]
+	Sets rates per second, like 500 or 20M, in place of all earlier ones. _USER_ is a name or uid, and _NAME_ is as in *dfs top*.
+	*--calls* is the same as *--ops*. Without *--for* the limit stays until it is removed.
+
+*dfs limit ls* [_PATH_]
+	Lists the limits in force.
+
+*dfs limit rm* {*--user* _USER_ | *--machine* _NAME_} [_PATH_]
+	Removes one. The exit code is 4 if there is none.
+
+*--json*
+	Print the limits that were set, listed or removed (uid, user, machine, operationsPerSec, bytesReadPerSec, bytesWrittenPerSec and
+	expires, each null if absent), and olderClients.
 
 # DFS STATS PATH
 

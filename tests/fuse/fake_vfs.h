@@ -65,6 +65,8 @@ class FakeVfs final : public Vfs {
   std::map<uint64_t, uint64_t> forgotten;
   bool throwAtOnce = false;
   bool kernelCopies = false;
+  const LoadThrottle* limitedBy = nullptr;
+  bool contended = false;
   bool opensByRights = true;
   InodeId withoutAcls;
   InodeId rootInode = kRootInode;
@@ -128,6 +130,8 @@ class FakeVfs final : public Vfs {
   }
   kj::Promise<Outcome<Attr>> getattr(InodeId ino, int32_t) override { return attr("getattr", ino); }
   uint64_t timeoutMs(Attr&) override { return timeout; }
+  const LoadThrottle* throttle() override { return limitedBy; }
+  bool isContended(InodeId) override { return contended; }
   kj::Promise<Outcome<Attr>> getattrToRead(InodeId ino, FileHandle handle, int32_t) override {
     return attr("getattrToRead", ino, handle);
   }

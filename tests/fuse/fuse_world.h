@@ -19,6 +19,8 @@ struct FakeCallers final : CallerStatus {
   std::set<int32_t> doomed, left;
   uint32_t asked = 0;
   uint32_t rightsRead = 0;
+  SystemCall call = SystemCall::UNSEEN;
+  SystemCall systemCall(int32_t) override { return call; }
   bool killed(int32_t tid) override { return dying(tid); }
   bool gone(int32_t tid) override { return left.count(tid) != 0; }
   bool dying(int32_t tid) override {

@@ -44,7 +44,7 @@ void groupVerbs(CLI::App& app) {
   group("Status and diagnosis commands",
         {"status", "health", "where", "top", "stats", "why", "locks", "bench", "version"});
   group("Administration commands",
-        {"fsck", "give-up-disk", "node", "group", "upgrade", "replicas", "scrub"});
+        {"fsck", "give-up-disk", "node", "group", "upgrade", "replicas", "scrub", "limit"});
   group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir"});
   group("Trash and version commands", {"trash", "log", "restore", "keep"});
   group("Quota and snapshot commands", {"du", "quota", "snapshot"});
@@ -114,6 +114,7 @@ int run(int argc, char** argv) {
   addSync(tool);
   addStats(tool);
   addTop(tool);
+  addLimit(tool);
   addBench(tool);
   addWhy(tool);
   addLocks(tool);

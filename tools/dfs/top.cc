@@ -88,7 +88,7 @@ void addTop(Tool& tool) {
   verb->footer(
       "On a terminal it refreshes every second until Ctrl-C; otherwise it prints one report.\n"
       "OPS/S counts all requests of programs but reads and writes, CALLS/S those that reach the\n"
-      "name server.\n"
+      "name server. `dfs limit set` slows a user or a machine down.\n"
       "Example:\n"
       "  dfs top\n"
       "  dfs top --by user --json");

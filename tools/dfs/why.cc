@@ -181,6 +181,8 @@ class Cluster {
 std::string reasonOf(const status::PendingRequest& call, const status::Client& client,
                      Cluster& cluster, OwnLockWaits& lockWaits,
                      const std::vector<std::string>& paths) {
+  if (call.limited)
+    return "a limit on this user or machine; `dfs limit ls` shows it to an administrator";
   auto& stores = client.waitsFor;
   bool attached = client.metadata.attached;
   if (attached && cluster.isDenied()) {

@@ -1,6 +1,6 @@
 #include "tools/status/load_text.h"
 
-#include "common/base/load.h"
+#include "common/text/limit_text.h"
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
 #include "common/text/table_text.h"
@@ -26,11 +26,44 @@ std::string rateText(double rate) {
 }
 
 Cells loadCells(LoadGrouping grouping, Cells all) {
-  // all: machine, user, program, three rates, calls.
-  if (grouping == LoadGrouping::MACHINE) return {all[0], all[3], all[4], all[5], all[6]};
-  if (grouping == LoadGrouping::USER) return {all[1], all[3], all[4], all[5]};
-  all.pop_back();
+  // all: machine, user, program, three rates, calls, limit.
+  if (grouping == LoadGrouping::MACHINE) return {all[0], all[3], all[4], all[5], all[6], all[7]};
+  if (grouping == LoadGrouping::USER) return {all[1], all[3], all[4], all[5], all[7]};
+  all.erase(all.begin() + 6);
   return all;
+}
+
+std::string limitCell(const LoadRow& row) {
+  auto user = limitText(row.userLimit), machine = limitText(row.machineLimit);
+  if (machine.empty()) return user;
+  return user + (user.empty() ? "" : "; ") + "machine: " + machine;
+}
+
+nlohmann::ordered_json limitRatesJson(const LoadCounts& perSec) {
+  using Json = nlohmann::ordered_json;
+  if (perSec == LoadCounts()) return nullptr;
+  auto orNull = [](uint64_t rate) { return rate == 0 ? Json() : Json(rate); };
+  return {{"operationsPerSec", orNull(perSec.operations)},
+          {"bytesReadPerSec", orNull(perSec.bytesRead)},
+          {"bytesWrittenPerSec", orNull(perSec.bytesWritten)}};
+}
+
+std::string olderClientsText(const LoadView& view) {
+  std::vector<std::string> lines;
+  lines.reserve(view.uncounted.size() + view.unlimited.size());
+  for (auto& client : view.uncounted) {
+    lines.push_back(shown(client.machine + ":" + client.what) +
+                    " is too old to count by user; it makes " + rateText(client.calls) +
+                    " calls/s and obeys no limit. Upgrade it, then run `dfs remount` there\n");
+  }
+  for (auto& client : view.unlimited) {
+    if (client.counts) lines.push_back(ignoresLimitsText(client.machine, client.what));
+  }
+  std::string text;
+  for (size_t i = 0; i < std::min(lines.size(), kOlderClientsNamed); ++i) text += lines[i];
+  if (lines.size() > kOlderClientsNamed)
+    text += "--json lists all " + std::to_string(lines.size()) + " older clients\n";
+  return text;
 }
 
 }  // namespace
@@ -41,6 +74,7 @@ LoadView viewOfLoad(const status::ClusterLoad& load, LoadGrouping grouping,
   std::map<std::tuple<std::string, std::optional<uint32_t>, std::string>, LoadRow> rows;
   for (auto& client : load.clients) {
     if (!onlyUid && !client.counts) view.uncounted.push_back(client);
+    if (!onlyUid && !client.obeysLimits) view.unlimited.push_back(client);
     if (!onlyUid && grouping == LoadGrouping::MACHINE)
       rows[{client.machine, std::nullopt, ""}].calls += client.calls;
     for (auto& one : client.programs) {
@@ -55,6 +89,11 @@ LoadView viewOfLoad(const status::ClusterLoad& load, LoadGrouping grouping,
   }
   for (auto& [key, row] : rows) {
     std::tie(row.machine, row.uid, row.program) = key;
+    for (auto& limit : load.limits) {
+      LoadCounts perSec{limit.operations, limit.bytesRead, limit.bytesWritten};
+      if (limit.uid && limit.uid == row.uid) row.userLimit = perSec;
+      if (!limit.uid && limit.machine == row.machine) row.machineLimit = perSec;
+    }
     view.rows.push_back(row);
   }
   std::stable_sort(view.rows.begin(), view.rows.end(),
@@ -63,31 +102,29 @@ LoadView viewOfLoad(const status::ClusterLoad& load, LoadGrouping grouping,
 }
 
 std::string loadText(const LoadView& view, const UserNamer& nameOfUser, size_t rowsMax) {
-  std::vector<Cells> table{loadCells(
-      view.grouping, {"MACHINE", "USER", "PROGRAM", "OPS/S", "READ/S", "WRITE/S", "CALLS/S"})};
+  std::vector<Cells> table{loadCells(view.grouping, {"MACHINE", "USER", "PROGRAM", "OPS/S",
+                                                     "READ/S", "WRITE/S", "CALLS/S", "LIMIT"})};
   for (auto& row : view.rows) {
     if (table.size() > rowsMax) break;
-    table.push_back(loadCells(
-        view.grouping,
-        {row.machine, row.uid ? nameOfUser(*row.uid) : "", row.program, rateText(row.operations),
-         sizeText(row.bytesRead), sizeText(row.bytesWritten), rateText(row.calls)}));
+    table.push_back(loadCells(view.grouping,
+                              {row.machine, row.uid ? nameOfUser(*row.uid) : "", row.program,
+                               rateText(row.operations), sizeText(row.bytesRead),
+                               sizeText(row.bytesWritten), rateText(row.calls), limitCell(row)}));
   }
   auto text = view.rows.empty() ? "no program is using the cluster\n" : tableText(std::move(table));
   if (view.omitted > 0)
     text += counted(view.omitted, "less busy client is", "less busy clients are") + " left out\n";
-  for (size_t i = 0; i < std::min(view.uncounted.size(), kOlderClientsNamed); ++i) {
-    auto& client = view.uncounted[i];
-    text += shown(client.machine + ":" + client.what) + " is too old to count by user; it makes " +
-            rateText(client.calls) + " calls/s. Upgrade it, then run `dfs remount` there\n";
-  }
-  if (view.uncounted.size() > kOlderClientsNamed)
-    text += "--json lists all " + std::to_string(view.uncounted.size()) + " older clients\n";
-  return text;
+  return text + olderClientsText(view);
+}
+
+std::string ignoresLimitsText(const std::string& machine, const std::string& what) {
+  return shown(machine + ":" + what) +
+         " is too old to obey limits. Upgrade it, then run `dfs remount` there\n";
 }
 
 std::string loadJson(const LoadView& view, const UserNamer& nameOfUser) {
   using Json = nlohmann::ordered_json;
-  auto rows = Json::array(), uncounted = Json::array();
+  auto rows = Json::array(), uncounted = Json::array(), older = Json::array();
   for (auto& row : view.rows) {
     Json one;
     if (view.grouping != LoadGrouping::USER) one["machine"] = row.machine;
@@ -100,15 +137,20 @@ std::string loadJson(const LoadView& view, const UserNamer& nameOfUser) {
     one["bytesReadPerSec"] = row.bytesRead;
     one["bytesWrittenPerSec"] = row.bytesWritten;
     if (view.grouping == LoadGrouping::MACHINE) one["callsPerSec"] = row.calls;
+    if (view.grouping != LoadGrouping::MACHINE) one["userLimit"] = limitRatesJson(row.userLimit);
+    if (view.grouping != LoadGrouping::USER) one["machineLimit"] = limitRatesJson(row.machineLimit);
     rows.push_back(std::move(one));
   }
   for (auto& client : view.uncounted) {
     uncounted.push_back(
         {{"machine", client.machine}, {"mount", client.what}, {"callsPerSec", client.calls}});
   }
+  for (auto& client : view.unlimited)
+    older.push_back({{"machine", client.machine}, {"mount", client.what}});
   return dumped(Json{{"schema", 1},
                      {"rows", rows},
                      {"uncounted", uncounted},
+                     {"olderClients", older},
                      {"omittedClients", view.omitted}}) +
          "\n";
 }

@@ -3,6 +3,7 @@
 //
 // Thread: any; values only.
 
+#include "common/base/load.h"
 #include "common/status/load.h"
 
 #include <functional>
@@ -18,6 +19,7 @@ struct LoadRow {
   std::string program;
   double operations = 0, bytesRead = 0, bytesWritten = 0;
   double calls = 0;  // to the name server; only by machine
+  LoadCounts userLimit = {}, machineLimit = {};  // 0: not limited
 };
 
 struct LoadView {
@@ -25,6 +27,7 @@ struct LoadView {
   std::vector<LoadRow> rows;                   // the busiest first
   std::vector<status::ClientRates> uncounted;  // older clients
   uint64_t omitted = 0;                        // clients that are less busy than all others
+  std::vector<status::ClientRates> unlimited = {};  // older clients, which obey no limit
 };
 
 LoadView viewOfLoad(const status::ClusterLoad& load, LoadGrouping grouping,
@@ -34,5 +37,6 @@ LoadView viewOfLoad(const status::ClusterLoad& load, LoadGrouping grouping,
 using UserNamer = std::function<std::string(uint32_t uid)>;
 std::string loadText(const LoadView& view, const UserNamer& nameOfUser, size_t rowsMax);
 std::string loadJson(const LoadView& view, const UserNamer& nameOfUser);  // one line
+std::string ignoresLimitsText(const std::string& machine, const std::string& what);  // likewise
 
 }  // namespace dfs

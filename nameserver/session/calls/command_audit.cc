@@ -1,6 +1,7 @@
 #include "nameserver/session/calls/command_audit.h"
 
 #include "common/base/limits.h"
+#include "common/text/limit_text.h"
 #include "common/text/time_text.h"
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/snapshot_table.h"
@@ -135,6 +136,15 @@ std::string CommandAudit::offsiteChange(schema::OffsiteChange::Reader change) {
   if (old && mirrorSettings(*old) == mirrorSettings(mirror)) return "";  // its progress
   return (change.isAddMirror() ? "add the mirror " : "change the mirror ") +
          pathOf(mirror.directory.value) + ": " + mirrorSettings(mirror);
+}
+
+CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetLoadLimitParams::Reader params) {
+  auto limit = fromWire(params.getLimit());
+  auto what = limit.hasRates() ? "set a limit of " + limitText(limit.perSec) : "remove the limit";
+  if (params.getForSec() != 0) what += " for " + exactDuration(params.getForSec());
+  auto subject = limit.machine.empty() ? "uid " + std::to_string(limit.uid)
+                                       : "the machine " + auditedText(meta::bytesOf(limit.machine));
+  return {{params.getCredentials().getUid(), what + " on " + subject}};
 }
 
 // --- tokens ---

@@ -101,6 +101,7 @@ void SessionLifecycle::negotiate(LiveSession& session, AttachParams params) {
   session.isCommand = params.getIsCommand();
   session.reservesQuota = params.getReservesQuota();
   session.chargesHoles = params.getChargesHoles();
+  session.obeysLimits = params.getObeysLimits();
   session.programVersion =
       std::string_view(params.getProgramVersion().cStr()).substr(0, kTextBytesMax);
   session.recoveries = params.getRecoveries();

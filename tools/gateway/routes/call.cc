@@ -110,6 +110,7 @@ kj::Promise<Spot> Call::again(const Spot& spot) {
 }
 
 Task<Turn> Call::turn(std::vector<std::string> subjects) {
+  tree.deferLimit();
   return takeTurn(services.state, kj::mv(subjects), services.patienceMs);
 }
 

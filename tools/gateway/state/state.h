@@ -24,7 +24,8 @@ struct Record {
 
 class State {
  public:
-  explicit State(TreeHost& host) : tree_(host, Caller()) {}  // its Vfs begins at the cluster's root
+  explicit State(TreeHost& host) : tree_(host, Caller()) { tree_.deferLimit(); }
+  // Its Vfs begins at the cluster's root.
   Tree& tree() { return tree_; }                             // with root's rights
   int64_t nowSec() { return tree_.host().env().clock.wallTime().sec; }
 
