@@ -30,7 +30,7 @@ void takeEntries(MetadataClient& metadata, InodeId root, capnp::List<schema::Pas
     all.push_back({textOf(one.getPath()), InodeId(one.getDirectory()), fromWire(one.getAttr()),
                    timeOfNanos(one.getSince()), timeOfNanos(one.getUntil()),
                    timeToRead(one.getSince(), last), one.getEnding(), one.getBy(), one.getProcess(),
-                   one.getTemporary(), root});
+                   one.getTemporary(), root, textOf(one.getMovedTo())});
   }
 }
 

@@ -10,6 +10,7 @@
 #include "nameserver/meta/past_queries.h"
 #include "nameserver/meta/past_rights.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -22,6 +23,7 @@ constexpr size_t kPathBytesMax = 4096;       // of a scope
 constexpr uint32_t kEntriesPerPiece = 4096;  // that are looked at
 constexpr size_t kBytesPerPiece = 512 << 10;
 constexpr size_t kDirectoriesOfAPathMax = 1024;
+constexpr size_t kLaterNamesMax = 64;  // of a moved inode, that are looked at
 
 std::string joined(const std::string& path, const std::string& name) {
   return path.empty() ? name : path + "/" + name;
@@ -80,9 +82,12 @@ class Scope {
   };
 
   Scope(Store& store, schema::PastScope::Reader r, std::optional<Subtree>& within)
+      : Scope(store, r, within, InodeId(r.getDirectory()), textOf(r.getPath())) {}
+  Scope(Store& store, schema::PastScope::Reader r, std::optional<Subtree>& within,
+        InodeId directory, std::string pathFromThere)
       : caller{rightsOf(r.getCredentials()), store},
-        top(r.getDirectory()),
-        path(textOf(r.getPath())),
+        top(directory),
+        path(kj::mv(pathFromThere)),
         store_(store),
         within_(within),
         before_(r.getBefore()),
@@ -194,6 +199,54 @@ std::vector<std::string> namesOfScope(Store& store, const Scope& scope) {
   return names;
 }
 
+std::optional<PastItem> nameAfterMove(Store& store, const PastItem& moved) {
+  // The name that began when this one ended. If that was not kept, the next, unless it may be another hard link.
+  bool hasOneName =
+      heldInode(store, moved.ino).directory() || heldInode(store, moved.ino).nlink <= 1;
+  std::optional<PastItem> next;
+  size_t seen = 0;
+  auto consider = [&](const PastItem& name) {
+    ++seen;
+    if (name.since >= moved.until && (!next || name.since < next->since)) next = name;
+  };
+  for (auto link = store.from(Table::LINK, key(moved.ino.value, 0, 0));
+       link->valid() && keyNumber(link->key(), 0) == moved.ino.value && seen < kLaterNamesMax;
+       link->next()) {
+    auto directory = keyNumber(link->key(), 1), cookie = keyNumber(link->key(), 2);
+    consider(PastItem::standing(InodeId(directory), cookie,
+                                store.read<Dirent>(Table::DIRENT, key(directory, cookie))));
+  }
+  for (auto name = holderOf(store, moved.ino);
+       name && name->until > moved.until && seen < kLaterNamesMax;
+       name = holderOf(store, moved.ino, name->until - 1))
+    consider(*name);
+  if (next && next->since != moved.until && (!hasOneName || seen == kLaterNamesMax)) next.reset();
+  return next;
+}
+
+void addDestinations(Store& store, schema::PastScope::Reader r, std::optional<Subtree>& within,
+                     std::vector<PastVersion>& versions) {
+  // Only those that the caller could find by listing directories.
+  auto isMoved = [](auto& one) { return one.item.ending == schema::Ending::MOVED; };
+  InodeId root(r.getRoot()), directory(r.getDirectory());
+  if (!root || std::ranges::none_of(versions, isMoved)) return;
+  std::string knownPath;
+  for (auto& name : namesTo(store, directory, root)) knownPath = joined(knownPath, name);
+  Scope whole(store, r, within, root, joined(knownPath, textOf(r.getPath())));
+  // Only the way to `directory` has been checked, so the root must lie on it.
+  if (!whole.where(directory).path) return;
+  size_t bytes = 0;
+  for (auto& one : versions) {
+    auto next =
+        isMoved(one) && bytes < kBytesPerPiece ? nameAfterMove(store, one.item) : std::nullopt;
+    if (!next) continue;
+    auto& where = whole.where(next->of);
+    if (where.path && where.listed && whole.shows(*next) && whole.couldSee(*next, true))
+      one.movedTo = "/" + joined(*where.path, next->name);
+    bytes += one.movedTo.size();
+  }
+}
+
 PastPiece purgeableOfDocument(Store& store, Scope& scope) {
   // Of the file at the scope's path, under whatever names. `denied` counts those under other names.
   PastPiece piece;
@@ -293,6 +346,7 @@ Outcome<std::vector<PastVersion>> PastQueries::versions(schema::PastScope::Reade
     all.push_back(meta::described(store_, scope.path, one->second.first, one->second.second,
                                   InodeId(r.getRoot())));
   }
+  meta::addDestinations(store_, r, within_, all);
   return all;
 }
 

@@ -9,6 +9,8 @@
 #include "fuse-client/vfs/snapshots.h"
 #include "tools/files/files.h"
 
+#include <filesystem>
+
 namespace dfs {
 namespace {
 
@@ -33,6 +35,19 @@ const char* endingWord(schema::Ending ending) {
   }
 }
 
+std::string destinationOf(const PastEntry& entry, const Operand& place) {
+  // In the form in which the operand was typed.
+  std::filesystem::path given = place.given;
+  auto inTree = std::filesystem::path("/" + place.path).lexically_normal();
+  if (!given.has_filename()) given = given.parent_path();
+  if (!inTree.has_filename()) inTree = inTree.parent_path();
+  while (inTree.has_filename() && given.filename() == inTree.filename()) {
+    given = given.parent_path();
+    inTree = inTree.parent_path();
+  }
+  return given / std::filesystem::path(entry.movedTo).lexically_relative(inTree);
+}
+
 std::string pastRecord(Job& job, const PastEntry& entry, const Operand& place) {
   JsonRecord record;
   record.text("path", place.given).attributes(entry.attr).moment("at", entry.at);
@@ -40,6 +55,7 @@ std::string pastRecord(Job& job, const PastEntry& entry, const Operand& place) {
       .moment("until", entry.until)
       .text("state", endingWord(entry.ending));
   if (entry.ending != schema::Ending::NONE) record.number("by", entry.by);
+  if (!entry.movedTo.empty()) record.text("movedTo", destinationOf(entry, place));
   return job.records().next(record);
 }
 
@@ -189,6 +205,7 @@ Task<void> listVersions(Job& job, const FileOptions& options, Operand operand) {
     std::string state = endingWord(one.ending);
     bool stands = one.ending == schema::Ending::NONE;
     if (!stands) state += " " + localTime(one.until) + " by " + job.owners().user(one.by);
+    if (!one.movedTo.empty()) state += " to " + destinationOf(one, operand);
     auto size = one.attr.kind == schema::Kind::FILE ? sizeText(static_cast<double>(one.attr.size))
                                                     : kindWord(one.attr.kind);
     rows.push_back({exactTime(one.at), size, localTime(one.attr.mtime), state});
