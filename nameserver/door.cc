@@ -251,7 +251,7 @@ class Door final : public schema::NameDoor::Server {
   }
   kj::Promise<void> admin(AdminContext context) override {
     auto leader = memberOf(*doors_).leader();
-    context.getResults().setAdmin(leader != nullptr ? leader->admin.client()
+    context.getResults().setAdmin(leader != nullptr ? leader->admin.client(caller_)
                                                     : elsewhere().adminRequest().send().getAdmin());
     return whenMayAdminister(*doors_, caller_);
   }

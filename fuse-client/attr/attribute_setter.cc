@@ -23,6 +23,10 @@ AttributeSetter::AttributeSetter(KernelCache& kernel, Mutations& mutations, Acce
 kj::Promise<Outcome<Attr>> AttributeSetter::setattr(InodeId ino, SetAttr set,
                                                     kj::Maybe<FileHandle> handle, Caller caller) {
   if (set.size && set.to.size > kFileBytesMax) return Outcome<Attr>(Errno::TOO_LARGE);
+  auto start = [&](kj::Promise<Outcome<Attr>> work) {
+    if (set.onlyEra != 0) work = work.attach(locks_.holders().beginCall(handle.orDefault(0)));
+    return detached(tasks_, kj::mv(work));
+  };
   bool openForWrite = false;
   KJ_IF_MAYBE(number, handle) {
     if (set.size && (locks_.holders().lost(*number) || files_.hasFailed(*number)))
@@ -32,8 +36,8 @@ kj::Promise<Outcome<Attr>> AttributeSetter::setattr(InodeId ino, SetAttr set,
       openForWrite = (h->flags & O_ACCMODE) != O_RDONLY;
       auto failed = set.size ? h->file->directWrites().takeFailed(*number, caller.tid) : nullptr;
       KJ_IF_MAYBE(growth, failed) {
-        return detached<Outcome<Attr>>(tasks_, cutAfterWrite(kj::addRef(*h->file), kj::mv(*growth),
-                                                             set, openForWrite, kj::mv(caller)));
+        return start(cutAfterWrite(kj::addRef(*h->file), kj::mv(*growth), set, openForWrite,
+                                   kj::mv(caller)));
       }
     }
   }
@@ -42,9 +46,8 @@ kj::Promise<Outcome<Attr>> AttributeSetter::setattr(InodeId ino, SetAttr set,
   auto file = files_.find(ino);
   bool hasWriter = file != nullptr && file->isOpenForWrite();
   if (set.mode) openForWrite = openForWrite || hasWriter;
-  if (set.killSetId && hasWriter)
-    return detached<Outcome<Attr>>(tasks_, maybeBeforeWrite(ino, set, kj::mv(caller)));
-  return detached<Outcome<Attr>>(tasks_, change(ino, set, openForWrite, kj::mv(caller)));
+  if (set.killSetId && hasWriter) return start(maybeBeforeWrite(ino, set, kj::mv(caller)));
+  return start(change(ino, set, openForWrite, kj::mv(caller)));
 }
 
 Task<Outcome<Attr>> AttributeSetter::maybeBeforeWrite(InodeId ino, SetAttr set, Caller caller) {

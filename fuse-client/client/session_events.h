@@ -47,7 +47,7 @@ class SessionEvents final : public SessionListener {
     return recalls_.report(ino, sequence, results);
   }
   void recallLocks(InodeId ino) override { locks_.recall(ino); }
-  void breakLocks(const FileLock&) override {}
+  void breakLocks(const FileLock& holder) override { recovery_.breakLocks(holder); }
   kj::Promise<void> prepareHandover() override;
 
  private:

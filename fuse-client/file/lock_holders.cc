@@ -41,13 +41,18 @@ void LockHolders::forgetVia(Holder& holder) {
 void LockHolders::forget(Holder& holder) {
   record(holder);
   if (!holder.held.empty() || !holder.lost.empty() || !holder.ops.empty()) return;
+  noteReleased(holder);
+  forgetVia(holder);
+  holders_.erase(holder.key);
+}
+
+void LockHolders::noteReleased(Holder& holder) {
   KJ_IF_MAYBE(since, holder.sinceMs) {
     auto& period =
         released_.try_emplace(holder.key.ino, Period{*since, 0, holder.bytes}).first->second;
     period = {kj::min(period.fromMs, *since), clock_.bootMs(), period.bytes.with(holder.bytes)};
   }
-  forgetVia(holder);
-  holders_.erase(holder.key);
+  holder.sinceMs = nullptr;
 }
 
 void LockHolders::hold(Holder& holder, const FileLock& lock) {
@@ -75,6 +80,15 @@ void LockHolders::lose(Holder& holder, const LockRanges::Range& range) {
   holder.lost.set(range.span, range.kind, range.pid);
 }
 
+void LockHolders::loseAll(Holder& holder) {
+  for (auto& range : holder.held.all()) lose(holder, range);
+  record(holder);
+  for (auto& op : holder.ops) {
+    op->lost = true;
+    op->changed.wake();
+  }
+}
+
 void LockHolders::forgetLost(Holder& holder, LockSpan span) {
   if (holder.lost.empty()) return;
   holder.lost.set(span, LockKind::NONE);
@@ -98,6 +112,21 @@ uint64_t LockHolders::eraOf(FileHandle via) const {
     if (!holders_.at(key)->held.empty()) return session_.era();
   }
   return 0;
+}
+
+LockHolders::Call LockHolders::beginCall(FileHandle via) {
+  Call call;
+  if (auto keys = byHandle_.find(via); keys != byHandle_.end()) {
+    for (auto& key : keys->second)
+      call.holders_.emplace_back(kj::addRef(*holders_.at(key)))->calls += 1;
+  }
+  return call;
+}
+
+LockHolders::Call::~Call() noexcept(false) {
+  for (auto& holder : holders_) {
+    if (--holder->calls == 0) holder->moved.wake();
+  }
 }
 
 std::vector<FileLock> LockHolders::claims() const {
@@ -145,13 +174,9 @@ void LockHolders::sessionEnded() {
   for (auto& [key, holder] : holders_) {
     holder->sinceMs = nullptr;
     if (holder->held.empty()) continue;
-    for (auto& range : holder->held.all()) lose(*holder, range);
+    loseAll(*holder);
     holder->held = LockRanges();
     record(*holder);
-    for (auto& op : holder->ops) {
-      op->lost = true;
-      op->changed.wake();
-    }
   }
 }
 

@@ -23,6 +23,9 @@ class LockHolders {
   uint64_t eraOf(FileHandle via) const;
   // What is asked through it rests on locks of the session of that era, and must not be done by a
   // later one; 0: it does not.
+  class Call;
+  Call beginCall(FileHandle via);
+  // A lock that was taken through it and is broken (G16) passes on only once the result is destroyed.
 
   std::map<InodeId, LockSpan> heldBetween(uint64_t fromMs, uint64_t toMs) const;
   // Files on which this session may have held a lock at some time in that span of bootMs, each with a range that covers them.
@@ -56,8 +59,9 @@ class LockHolders {
     bool told = false;     // the caller has an answer, or has gone
     bool interrupted = false;
     bool calledBack = false;
+    bool breaks = false;     // an unlock that its owner has not asked for (G16)
     bool suspended = false;  // for a remount: the name server does not have it
-    bool lost = false;       // what its owner held went with the session
+    bool lost = false;       // what its owner held went with the session, or was broken
     bool unknown = false;    // what became of an earlier try
     LockRanges lowered;      // POSIX write locks that its owner gets back if it is refused
     uint64_t ticket = 0;                     // not 0: it may wait at the name server
@@ -84,7 +88,8 @@ class LockHolders {
     uint32_t pid = 0;             // of its last lock
     std::set<FileHandle> via;
     std::list<kj::Own<Operation>> ops;  // in the order in which they have to take effect
-    Signal moved;                       // ops has
+    uint32_t calls = 0;                 // as in beginCall()
+    Signal moved;                       // one of these two has changed
 
     FileLock lockOn(const LockRanges::Range& range) const {
       return {key.ino, key.owner, key.space, range.kind, range.span, range.pid, held.uid()};
@@ -98,6 +103,17 @@ class LockHolders {
     }
   };
 
+  class Call {
+   public:
+    Call() = default;
+    Call(Call&&) = default;
+    ~Call() noexcept(false);
+
+   private:
+    friend class LockHolders;
+    std::vector<kj::Own<Holder>> holders_;
+  };
+
   Holder* find(const Key& key);
   std::vector<kj::Own<Holder>> takeVia(
       FileHandle via);  // those that locked through it; it is forgotten
@@ -105,6 +121,8 @@ class LockHolders {
   void hold(Holder& holder, const FileLock& lock);
   void lower(Holder& holder, LockSpan span, LockKind most);  // before the name server hears of it
   void lose(Holder& holder, const LockRanges::Range& range);
+  void loseAll(Holder& holder);       // its pending operations fail too; `held` stays
+  void noteReleased(Holder& holder);  // later writes are not under its locks (S8)
   void forgetLost(Holder& holder, LockSpan span);
   void noteVia(Holder& holder, FileHandle via);
   void forgetVia(Holder& holder);

@@ -2,11 +2,17 @@
 
 #include "common/async/retry.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
 constexpr uint64_t kFirstBackoffMs = 20;
 constexpr uint64_t kLastBackoffMs = 1000;
+
+bool anyTakenBy(const LockRanges& ranges, uint32_t pid) {
+  return std::ranges::any_of(ranges.all(), [pid](auto& range) { return range.pid == pid; });
+}
 
 }  // namespace
 
@@ -148,6 +154,41 @@ void Locks::resumeDowngrades() {
   resumed_.wake();
 }
 
+// --- breaking (G16) ---
+
+void Locks::breakLocks(const FileLock& named, BreakSteps steps) {
+  auto* holder = holders_.find({named.ino, named.space, named.owner});
+  if (holder == nullptr || !anyTakenBy(holder->held, named.pid) ||
+      std::ranges::any_of(holder->ops, [](auto& op) { return op->breaks; }))
+    return;
+  FileLock all{named.ino, named.owner, named.space, LockKind::NONE, {}, named.pid};
+  auto op = kj::refcounted<Operation>(all, false, FileHandle(0));
+  op->breaks = true;
+  holder->ops.push_back(kj::addRef(*op));  // so that its owner cannot lock again meanwhile
+  tasks_.add(runBreak(kj::addRef(*holder), kj::mv(op), kj::mv(steps)));
+}
+
+Task<void> Locks::runBreak(kj::Own<Holder> holder, kj::Own<Operation> op, BreakSteps steps) {
+  while (holder->ops.front().get() != op.get()) {
+    if (holder->ops.front()->wait) callBack(*holder->ops.front());
+    co_await holder->moved.next();
+  }
+  if (!anyTakenBy(holder->held, op->lock.pid)) {
+    holder->ops.pop_front();
+    holder->moved.wake();
+    holders_.forget(*holder);
+    co_return;
+  }
+  KJ_LOG(WARNING, "an administrator breaks the locks of a program", op->lock.ino, op->lock.pid);
+  bool wasExclusive = holder->held.against(LockSpan(), LockKind::READ) != nullptr;
+  co_await steps.beforeLoss();
+  holders_.loseAll(*holder);
+  co_await steps.beforeUnlock(wasExclusive);
+  while (holder->calls != 0) co_await holder->moved.next();
+  holders_.noteReleased(*holder);
+  co_await run(kj::mv(holder), kj::mv(op));
+}
+
 // --- under a delegation ---
 
 void Locks::askForDelegation(InodeId ino) {
@@ -173,7 +214,7 @@ bool Locks::decideHere(Holder& holder, Operation& op) {
   delegations_.used(ino, op.takes() && !blocked && !op.lost);
   if (!op.takes()) {
     lowerFor(holder, op);
-    holders_.forgetLost(holder, op.lock.span);
+    if (!op.breaks) holders_.forgetLost(holder, op.lock.span);
     op.tell(Errno::OK);
   } else if (op.lost || blocked) {
     op.tell(op.lost ? Errno::IO : Errno::AGAIN);
@@ -270,7 +311,7 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
     holder->moved.wake();
   }
   if (!op->takes()) {
-    holders_.forgetLost(*holder, op->lock.span);
+    if (!op->breaks) holders_.forgetLost(*holder, op->lock.span);
     op->tell(err);
     co_return;
   }

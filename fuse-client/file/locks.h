@@ -11,7 +11,7 @@
 //   3. An operation goes on here when its caller has gone: a lock that was given to nobody is given
 //      back, to what the owner had before.
 //   4. Locks of a session that ended are `lost` until their range is locked anew or unlocked, or the
-//      file is closed (S3).
+//      file is closed (S3). So are broken ones, which also stay `held` until their I/O has ended (G16).
 
 #include "fuse-client/file/lock_delegations.h"
 #include "fuse-client/file/lock_holders.h"
@@ -44,6 +44,13 @@ class Locks {
 
   void recall(InodeId ino) { delegations_.giveBack(ino); }
 
+  struct BreakSteps {
+    kj::Function<kj::Promise<void>()> beforeLoss;
+    kj::Function<kj::Promise<void>(bool wasExclusive)> beforeUnlock;  // new I/O fails by now
+  };
+  void breakLocks(const FileLock& named, BreakSteps steps);
+  // As Callback.breakLocks. Ignored while that owner's locks are being broken.
+
   void suspendDowngrades();
   // While a wait for a read lock is at the name server, its owner's write locks in that range may
   // become read locks at any moment, so they cannot be claimed. This takes such waits back, until:
@@ -56,6 +63,7 @@ class Locks {
 
   void start(kj::Own<Holder> holder, kj::Own<Operation> op);
   Task<void> run(kj::Own<Holder> holder, kj::Own<Operation> op);
+  Task<void> runBreak(kj::Own<Holder> holder, kj::Own<Operation> op, BreakSteps steps);
   bool decideHere(Holder& holder, Operation& op);
   // Under a delegation. False: wait until that changes.
   void granted(Holder& holder, Operation& op);

@@ -20,6 +20,16 @@ bool SqliteFence::refuses(uint32_t process, InodeId ino) const {
   return false;
 }
 
+bool SqliteFence::isJournalOf(InodeId ino, InodeId database) const {
+  KJ_IF_MAYBE(file, inodes_.nameOf(ino)) {
+    KJ_IF_MAYBE(locked, inodes_.nameOf(database)) {
+      return file->directory == locked->directory &&
+             (file->name == locked->name + "-journal" || file->name == locked->name + "-wal");
+    }
+  }
+  return false;
+}
+
 std::vector<InodeId> SqliteFence::locksProtecting(const std::string& name, uint64_t fromMs,
                                                   uint64_t toMs) const {
   std::vector<InodeId> inos;

@@ -17,6 +17,7 @@ class SqliteFence {
   bool refuses(uint32_t process, InodeId ino) const;
   // That is the journal of a database on which the process has lost a lock. Process 0: any.
 
+  bool isJournalOf(InodeId ino, InodeId database) const;  // or its write-ahead log
   std::vector<InodeId> locksProtecting(const std::string& name, uint64_t fromMs,
                                        uint64_t toMs) const;
   // LockHolders::heldBetween(), without the databases that a file of that name is no part of.

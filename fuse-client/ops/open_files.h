@@ -21,7 +21,7 @@ struct ResolvedHandle {
   int flags;             // of open(2)
   bool direct;           // Vfs::Opened::direct
   bool outlivedSession;  // the session in which it was opened has ended
-  bool lostLocks;        // with a session (S3)
+  bool lostLocks;        // with a session (S3), or they were broken (G16)
   uint64_t lockEra;      // of the locks held through it; 0: none
 };
 
@@ -40,6 +40,10 @@ class OpenFiles {
 
   Outcome<ResolvedHandle> resolve(FileHandle handle);  // INVAL: it is not open; IO: U7
   bool mapperLostLocks(FileHandle handle);             // one of FileTable::mappersWith() (S3)
+  template <typename T> kj::Promise<T> underLocks(FileHandle handle, kj::Promise<T> call) {
+    // If a lock of that handle is broken, it passes on only after this call (G16).
+    return call.attach(locks_.holders().beginCall(handle));
+  }
   void noteRead(const ResolvedHandle& open);  // for the access time, unless it has O_NOATIME
 
  private:

@@ -39,6 +39,7 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> ReadCalls::read(FileHandle handle, uin
   // Programs that use O_DIRECT, and the users of this library, do their own read-ahead.
   bool readsAhead = (how.cached || open->direct) && (open->flags & O_DIRECT) == 0;
   kj::Promise<Result> work = reader_.read(kj::addRef(open->file), offset, bytes, how, readsAhead);
+  if (open->lockEra != 0) work = openFiles_.underLocks(handle, kj::mv(work));
   return work.then([this, old = open->outlivedSession, lockEra = open->lockEra, losses,
                     file = kj::addRef(open->file)](Result&& result) mutable -> Result {
     if (lockEra != 0 && lockEra != session_.era()) return Errno::IO;  // not under the lock any more

@@ -38,6 +38,34 @@ void Recovery::sessionEnded(SessionId session) {
   }
 }
 
+void Recovery::breakLocks(const FileLock& holder) {
+  // Dirty pages may be other programs', so they are saved while write-back still works.
+  auto save = [this, ino = holder.ino]() -> kj::Promise<void> { return drain(ino); };
+  // If it only read an SQLite database, the journal is another program's.
+  auto stop = [this, holder](bool wasExclusive) -> kj::Promise<void> {
+    return fence(holder.ino, wasExclusive && holder.space == LockSpace::POSIX);
+  };
+  locks_.breakLocks(holder, {kj::mv(save), kj::mv(stop)});
+}
+
+Task<void> Recovery::drain(InodeId ino) {
+  auto file = files_.get(ino);
+  // Not FileTable::dropStalePages(), which fails the write-back of all files meanwhile.
+  co_await file->kernel().invalidatePages();
+  co_await file->kernel().pagesInvalidated();
+  co_await file->io().done(PendingIo::Which::WRITES);
+}
+
+Task<void> Recovery::fence(InodeId ino, bool withJournal) {
+  std::vector<InodeId> fenced{ino};
+  for (auto file : files_.all()) {
+    if (!withJournal || !file->isOpen() || !sqlite_.isJournalOf(file->ino(), ino)) continue;
+    file->fenceHandles();
+    fenced.push_back(file->ino());
+  }
+  for (auto one : fenced) co_await drain(one);
+}
+
 kj::Maybe<WorkOrigin> Recovery::originOfWork(SessionId session, uint64_t sinceMs) {
   if (!recoversWork_) return nullptr;
   return WorkOrigin{{session}, sqlite_.locksProtecting("", sinceMs, session_.clock().bootMs())};

@@ -1,5 +1,6 @@
 #pragma once
 // What the end of a session does to files and locks (S3). Writes that were not synced are replayed, or else kept in a copy (S8).
+// Breaking a lock does the same to one owner and one file (G16).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -22,10 +23,13 @@ class Recovery {
   KJ_DISALLOW_COPY(Recovery);
 
   void sessionEnded(SessionId session);
+  void breakLocks(const FileLock& holder);  // as in schema::Callback
   kj::Maybe<WorkOrigin> originOfWork(SessionId session, uint64_t sinceMs);
   // Of what was done since that bootMs. Null: this client does not recover the work of ended sessions.
 
  private:
+  Task<void> drain(InodeId ino);  // its dirty pages, and the writes that have begun
+  Task<void> fence(InodeId ino, bool withJournal);
   UnsavedFile takeUnsaved(File& file, SessionId session);
   Task<void> recover(kj::Own<File> file, UnsavedFile unsaved);
 

@@ -44,6 +44,7 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
   kj::Own<DirectWrites::Part> part;
   if (how.direct || open->direct)
     part = kj::heap<DirectWrites::Part>(open->file.directWrites(), handle, how.tid);
+  if (open->lostLocks && how.fromWriteback) open->file.kernel().markStale();
   if (open->lostLocks) return Result(Errno::IO);
   // For write-back the kernel picks any handle of the file.
   if (how.fromWriteback && openFiles_.mapperLostLocks(handle)) {
@@ -83,6 +84,7 @@ kj::Promise<Errno> WriteCalls::fallocate(FileHandle handle, SpaceChange change, 
   kj::Promise<Errno> work =
       allocator_.fallocate(kj::addRef(open->file), change, {offset, offset + bytes}, keepSize,
                            {kj::mv(unprivileged), open->lockEra});
+  work = openFiles_.underLocks(handle, kj::mv(work));
   return work.then([this, durable, file = kj::addRef(open->file)](Errno err) mutable {
     if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
     return flusher_.publish(kj::mv(file));
@@ -117,7 +119,8 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::copyRange(FileHandle from, uint64_t f
   // Locks of either file are of the session that there is now.
   copy->requester = {kj::mv(unprivileged), kj::max(source->lockEra, target->lockEra)};
   copy->durable = isSynchronous(*target);
-  return copier_.copyRange(kj::mv(copy));
+  kj::Promise<Result> work = copier_.copyRange(kj::mv(copy));
+  return openFiles_.underLocks(from, openFiles_.underLocks(to, kj::mv(work)));
 }
 
 kj::Promise<Outcome<uint64_t>> WriteCalls::cloneKept(InodeId from, uint64_t snapshot, BlockMap rows,
@@ -132,7 +135,7 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::cloneKept(InodeId from, uint64_t snap
   auto work =
       copier_.cloneFromHistory({from, snapshot, kj::mv(rows)}, fromOffset, kj::addRef(target->file),
                                toOffset, bytes, {kj::mv(unprivileged), target->lockEra});
-  return detached<Result>(tasks_, kj::mv(work));
+  return detached(tasks_, openFiles_.underLocks<Result>(to, kj::mv(work)));
 }
 
 kj::Promise<Errno> WriteCalls::fsync(InodeId ino, bool dataOnly, FileHandle handle) {

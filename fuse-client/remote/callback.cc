@@ -13,6 +13,12 @@ kj::Promise<void> Session::CallbackServer::recallLocks(RecallLocksContext contex
   return kj::READY_NOW;
 }
 
+kj::Promise<void> Session::CallbackServer::breakLocks(BreakLocksContext context) {
+  auto holder = fromWire(context.getParams().getHolder());
+  if (holder.ok() && isCurrent()) session_.listener_->breakLocks(*holder);
+  return kj::READY_NOW;
+}
+
 kj::Promise<void> Session::CallbackServer::report(ReportContext context) {
   if (!isCurrent()) return kj::READY_NOW;
   auto params = context.getParams();

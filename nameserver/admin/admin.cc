@@ -25,7 +25,7 @@ Admin& Admin::Link::get() {
 
 class Admin::Server final : public schema::Admin::Server {
  public:
-  explicit Server(kj::Own<Link> link) : link_(kj::mv(link)) {}
+  Server(kj::Own<Link> link, std::string caller) : link_(kj::mv(link)), caller_(kj::mv(caller)) {}
 
  protected:
 #define DFS_FORWARD(rpc, Name)                              \
@@ -50,6 +50,9 @@ class Admin::Server final : public schema::Admin::Server {
   DFS_FORWARD(dump, Dump)
   DFS_FORWARD(backUp, BackUp)
 #undef DFS_FORWARD
+  kj::Promise<void> breakLocks(BreakLocksContext context) override {
+    return admin().calls_.wrap<void>(admin().breakLocks(context, caller_));
+  }
 
  private:
   Admin& admin() {
@@ -57,6 +60,7 @@ class Admin::Server final : public schema::Admin::Server {
   }
 
   kj::Own<Link> link_;
+  const std::string caller_;  // as RpcCaller::text()
 };
 
 Admin::Admin(Env& env, ScannedKv& kv, Queries& queries, Replicator& replicator, Cluster& cluster,
@@ -77,8 +81,8 @@ Admin::~Admin() noexcept(false) {
   calls_.cancel(KJ_EXCEPTION(DISCONNECTED, "the name server stops"));
 }
 
-schema::Admin::Client Admin::client() {
-  return kj::heap<Server>(kj::addRef(*link_));
+schema::Admin::Client Admin::client(const RpcCaller& caller) {
+  return kj::heap<Server>(kj::addRef(*link_), caller.text());
 }
 
 Task<void> Admin::view(Ctx<schema::Admin::ViewParams, schema::Admin::ViewResults> context) {
@@ -287,6 +291,8 @@ Task<void> Admin::locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResu
     list[i].setMount(mount.c_str());
     list[i].setPid(lock.pid);
     list[i].setUid(lock.uid);
+    list[i].setSession(report.session.value);
+    list[i].setOwner(lock.owner);
     list[i].setFlock(lock.space == schema::FileLock::Space::FLOCK);
     list[i].setWrite(lock.kind == schema::FileLock::Kind::WRITE);
     list[i].setStart(lock.span.start);

@@ -34,7 +34,7 @@ class Admin {
   ~Admin() noexcept(false);
   KJ_DISALLOW_COPY(Admin);
 
-  schema::Admin::Client client();
+  schema::Admin::Client client(const RpcCaller& caller);
   std::string statusJson();
   std::string metrics();
 
@@ -67,6 +67,9 @@ class Admin {
   Task<void> paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResults> context);
   Task<void> settle(Ctx<schema::Admin::SettleParams, schema::Admin::SettleResults> context);
   Task<void> locks(Ctx<schema::Admin::LocksParams, schema::Admin::LocksResults> context);
+  Task<void> breakLocks(
+      Ctx<schema::Admin::BreakLocksParams, schema::Admin::BreakLocksResults> context,
+      std::string caller);
   Task<void> load(Ctx<schema::Admin::LoadParams, schema::Admin::LoadResults> context);
   Task<void> giveUpDisk(
       Ctx<schema::Admin::GiveUpDiskParams, schema::Admin::GiveUpDiskResults> context);

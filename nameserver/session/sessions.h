@@ -51,6 +51,9 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   Task<void> recallLease(InodeId ino) { return leases_.recall(ino); }
   kj::Promise<void> recallAllLeases();
   Task<void> recallLockDelegations() { return locks_.recallDelegations(); }
+  Task<Outcome<LockService::Broken>> breakLocks(SessionId id, FileLock holder, bool force) {
+    return locks_.breakLocks(id, holder, force);
+  }
   TailTrimmer& tails() { return tails_; }
   HoleAudit& holes() { return holes_; }
 

@@ -502,6 +502,21 @@ or *--nameserver* the path is relative to the cluster's root. After a restart of
 *--json*
 	Print JSON.
 
+*--break*
+	Release the locks that are held on the file _PATH_, and write that to the audit log. In a secure cluster this needs a server's
+	key. Each holder gets EIO through its descriptor until it locks again or closes it. An unresponsive mount loses its session.
+	The exit code is 1 if a lock has changed hands since it was shown, 7 if its mount has not released it yet (it still may),
+	8 if that mount is too old, and 3 if only some locks were broken.
+
+*--pid* _PID_
+	Break only the locks of this process.
+
+*-y*, *--yes*
+	Do not ask first. Without a terminal and without this option, the locks are only shown.
+
+*--force*
+	End the session of a mount that is too old, or keeps the lock for more than 12 seconds. All its programs lose their locks.
+
 # DFS PUT SOURCE TARGET
 
 Copies a file, a directory (*-r*) or standard input (*-*) into a cluster, without a mount. _TARGET_ is _HOST:PORT_:/_PATH_, as in
@@ -699,7 +714,8 @@ as one user. Other commands that contact such a cluster need root.
 # DFS LOG PLACE...
 
 Lists the versions of a file, which may be deleted, newest first. The first column is the _TIME_ to use for reading or restoring
-each version.
+each version. A file that was moved is shown with its new path (*movedTo* in JSON), if that is inside the mount and the user may list the
+directories that lead to it.
 
 *--json*
 	Print JSON.

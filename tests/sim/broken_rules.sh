@@ -20,6 +20,7 @@ M10-read-ahead-of-one-version	fuse-client/file/read_ahead.cc	if (streams.version
 M13-ahead-of-no-holder	nameserver/session/calls/listing_replies.cc	if (isBusy ||	if ((!BROKEN && isBusy) ||
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ &&	return (BROKEN || keep.getCount() >= heard_) &&
 Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));	auto err = Errno::OK; if (!BROKEN) err = co_await syncStamps(kj::addRef(*file));
+G16-calls-end-before-the-unlock	fuse-client/file/locks.cc	while (holder->calls != 0)	while (!BROKEN && holder->calls != 0)
 C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;	return BROKEN || env_.clock.bootMs() < rightUntilMs_;
 C9-behind-an-update	storaged/service/block_access.cc	auto lock = co_await parts->locks.forRead(block);	auto lock = co_await parts->locks.forRead(BROKEN ? BlockId() : block);
 V7-no-padding-below-the-size	fuse-client/file/kernel_file.cc	if (end_ <= fileSize) return true;	if (BROKEN || end_ <= fileSize) return true;

@@ -1,19 +1,22 @@
-// dfs locks: who has locked which files, and who waits for that.
+// dfs locks: who has locked which files, and who waits for that; breaking a lock.
 
 #include "common/posix/file_lock.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/table_text.h"
 #include "common/text/time_text.h"
+#include "tools/dfs/confirmation.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
 
 #include <kj/debug.h>
 #include <sys/stat.h>
+#include <unistd.h>
 #include <nlohmann/json.hpp>
 
 #include <iostream>
 #include <memory>
+#include <set>
 
 namespace dfs {
 namespace {
@@ -30,6 +33,12 @@ struct ListedLock {
   bool waiting;
   std::string since;
   std::optional<uint32_t> uid;  // none: its mount or the name server is too old to tell
+  uint64_t session, owner;
+};
+
+struct LocksOptions {
+  bool json = false, breaks = false, yes = false, force = false;
+  std::optional<uint32_t> pid;
 };
 
 std::string rangeText(const ListedLock& lock) {
@@ -49,7 +58,9 @@ ListedLock listedLock(schema::Admin::Lock::Reader lock, const std::string& path)
           .end = lock.getEnd() < kLockEnd ? std::optional(lock.getEnd()) : std::nullopt,
           .waiting = lock.getWaiting(),
           .since = isoTime(static_cast<int64_t>(lock.getSinceMs() / 1000)),
-          .uid = lock.getUid() == kUnknownUid ? std::nullopt : std::optional(lock.getUid())};
+          .uid = lock.getUid() == kUnknownUid ? std::nullopt : std::optional(lock.getUid()),
+          .session = lock.getSession(),
+          .owner = lock.getOwner()};
 }
 
 OrderedJson locksJson(const std::vector<ListedLock>& locks) {
@@ -128,23 +139,132 @@ uint64_t lockedInode(ClusterClient& cluster, const Where& where) {
   return attr.getKind() == schema::Kind::DIRECTORY ? 0 : attr.getIno();
 }
 
+std::vector<ListedLock> locksToBreak(const Where& where, const LocksOptions& options) {
+  ClusterClient cluster(where);
+  std::vector<ListedLock> locks;
+  cluster.acrossFailovers([&]() {
+    auto ino = lockedInode(cluster, where);
+    if (ino == 0)
+      failCommand(kExitUsage,
+                  "--break takes the path of a file; `dfs locks` lists the locked ones");
+    locks = allLocks(cluster, ino);
+  });
+  std::erase_if(
+      locks, [&](auto& lock) { return lock.waiting || (options.pid && lock.pid != *options.pid); });
+  if (!locks.empty() && locks.front().session == 0)
+    failCommand(kExitFailed, "the name server is too old to break locks; upgrade it");
+  return locks;
+}
+
+int breakLocksOf(ClusterClient& cluster, const ListedLock& lock, bool force,
+                 std::set<uint64_t>& endedSessions) {
+  // All of its owner. Prints the outcome, and returns an exit code.
+  auto err = Errno::OK;
+  bool evicted = false;
+  int tries = 0;
+  cluster.acrossFailovers([&]() {  // safe to repeat, because it names the holder
+    ++tries;
+    auto request = cluster.admin().breakLocksRequest();
+    auto holder = request.initHolder();
+    holder.setIno(lock.ino);
+    holder.setSession(lock.session);
+    holder.setOwner(lock.owner);
+    holder.setFlock(lock.call == "flock");
+    holder.setPid(static_cast<uint32_t>(lock.pid));
+    holder.setUid(lock.uid.value_or(kUnknownUid));
+    request.setForce(force);
+    request.setUid(getuid());
+    auto answer = cluster.ask(request.send());
+    err = answer.getErr();
+    evicted = answer.getEvicted();
+  });
+  if (evicted) endedSessions.insert(lock.session);
+  auto who = "process " + std::to_string(lock.pid) + " on " + shown(lock.host);
+  if (err == Errno::OK) {
+    std::cout << "broke the lock of " << who
+              << (evicted ? "; its mount has lost its session, and so all its locks" : "")
+              << std::endl;
+    return kExitOk;
+  }
+  if (err == Errno::CHANGED) {
+    std::cerr << "dfs: the lock of " << who << " was released or has changed hands"
+              << (tries == 1 ? ", and was not broken" : " during a failover")
+              << "; see `dfs locks`\n";
+    return kExitFailed;
+  }
+  bool isOld = err == Errno::NOT_SUP;
+  std::cerr << "dfs: the mount of " << who
+            << (isOld ? " is too old to give up a single lock"
+                      : " has not released the lock yet; it may be waiting for a store")
+            << ". --force ends its session, and all its programs lose their locks\n";
+  return isOld ? kExitUnsafe : kExitTimeout;
+}
+
+int breakListedLocks(const Where& where, const LocksOptions& options) {
+  auto locks = locksToBreak(where, options);
+  if (locks.empty()) {
+    if (options.pid)
+      failCommand(kExitNotFound,
+                  "process " + std::to_string(*options.pid) + " holds no lock on " + where.path);
+    std::cout << shown(where.path) << " is not locked\n";
+    return kExitOk;
+  }
+  printLocks(locks);
+  if (!options.yes) {
+    std::cout << "These programs will get I/O errors on the file, and may leave it half written."
+              << std::endl;
+    if (!isOnTerminal()) {
+      std::cout << kPlanOnly;
+      return kExitOk;
+    }
+    confirm("Break these locks?");
+  }
+  ClusterClient cluster(where);
+  std::set<std::tuple<uint64_t, std::string, uint64_t>> owners;
+  std::set<uint64_t> endedSessions;
+  int failure = kExitOk;
+  bool anyBroken = false;
+  for (auto& lock : locks) {
+    if (endedSessions.contains(lock.session) ||
+        !owners.emplace(lock.session, lock.call, lock.owner).second)
+      continue;
+    auto code = breakLocksOf(cluster, lock, options.force, endedSessions);
+    anyBroken |= code == kExitOk;
+    if (code != kExitOk) failure = code;
+  }
+  return failure != kExitOk && anyBroken ? kExitPartial : failure;
+}
+
 }  // namespace
 
 void addLocks(Tool& tool) {
-  auto json = std::make_shared<bool>(false);
+  auto options = std::make_shared<LocksOptions>();
   auto verb = addClusterOptions(
-      tool, tool.app.add_subcommand("locks", "List file locks, their holders and waiters"), true);
-  verb->add_flag("--json", *json, "Print JSON: {\"schema\": 1, \"locks\": [...]}");
+      tool,
+      tool.app.add_subcommand("locks", "List file locks, their holders and waiters, or break one"),
+      true);
+  auto json =
+      verb->add_flag("--json", options->json, "Print JSON: {\"schema\": 1, \"locks\": [...]}");
+  auto breaks = verb->add_flag("--break", options->breaks,
+                               "Release the locks on that file; their holders get I/O errors")
+                    ->excludes(json);
+  verb->add_option("--pid", options->pid, "Break only the locks of this process")->needs(breaks);
+  verb->add_flag("-y,--yes", options->yes, "Do not ask first")->needs(breaks);
+  verb->add_flag("--force", options->force,
+                 "End the session of a mount that does not give up the lock")
+      ->needs(breaks);
   verb->footer(
       "Given a file, shows the locks on that file; given a directory or no path, all locks in the "
       "cluster.\n"
       "Example:\n"
       "  dfs locks /mnt/dfs\n"
-      "  dfs locks /mnt/dfs/locks/nightly --json");
-  tool.setAction(verb, [&tool, json]() {
+      "  dfs locks /mnt/dfs/locks/nightly --json\n"
+      "  dfs locks --break /mnt/dfs/locks/nightly");
+  tool.setAction(verb, [&tool, options]() {
+    if (options->breaks) return breakListedLocks(tool.where, *options);
     ClusterClient cluster(tool.where, kGlanceMs);
     auto locks = allLocks(cluster, lockedInode(cluster, tool.where));
-    if (*json) {
+    if (options->json) {
       std::cout << dumped(OrderedJson{{"schema", 1}, {"locks", locksJson(locks)}}) << "\n";
     } else {
       printLocks(locks);

@@ -2,8 +2,12 @@
 
 #include "nameserver/session/locks/sqlite_wal.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
+
+constexpr uint64_t kBreakWaitMs = kSessionPeriodMs + 2000;  // a dead holder is evicted first
 
 bool sharesWholeFile(const FileLock& lock) {
   return lock.kind == LockKind::READ && lock.span == LockSpan();
@@ -169,6 +173,7 @@ void LockService::noteGranted(SessionId id, const FileLock& lock) {
 }
 
 void LockService::wakeWaiters() {
+  finishBreaks();
   for (auto& decided : table_.takeDecided()) {
     auto found = waitersByNumber_.find(decided.wait);
     if (found != waitersByNumber_.end()) found->second->wake(decided.err);
@@ -187,7 +192,8 @@ Task<Errno> LockService::delegateLocks(CallOrigin caller, Rpc::DelegateLocksPara
   co_await grace_.admit(caller);
   // The returned locks must fit, however often this is repeated.
   bool hasRoom = table_.locksOf(caller.session) < kLocksPerSessionMax / 2;
-  bool isFree = grace_.awaitedCount() == 0 && table_.isSoleUser(caller.session, ino);
+  bool isFree = grace_.awaitedCount() == 0 && table_.isSoleUser(caller.session, ino) &&
+                std::ranges::none_of(breaks_, [ino](auto& one) { return one.holder.ino == ino; });
   if (!exists(caller, ino) || !hasRoom || !isFree || !delegates_.add(ino, caller.session))
     co_return Errno::AGAIN;
   lockers_.note(ino, caller.session);
@@ -247,6 +253,57 @@ Task<void> LockService::recallDelegations() {
   }
 }
 
+// --- breaking (G16) ---
+
+Task<Outcome<LockService::Broken>> LockService::breakLocks(SessionId id, FileLock holder,
+                                                           bool force) {
+  co_await awaitReclaims(holder.ino);
+  while (delegates_.of(holder.ino) == id && id) co_await recallDelegation(holder.ino);
+  auto* ranges = table_.rangesOf(id, holder);
+  auto isNamed = [&holder](auto& range) { return range.pid == holder.pid; };
+  if (ranges == nullptr || std::ranges::none_of(ranges->all(), isNamed)) co_return Errno::CHANGED;
+
+  auto pending = breaks_.insert(breaks_.end(), Break{id, holder});
+  KJ_DEFER(breaks_.erase(pending));
+  for (auto untilMs = now() + kBreakWaitMs; !pending->result;) {
+    evictUnresponsive({pending->session});
+    bool isHopeless = pending->isTooOld || now() > untilMs;
+    if (isHopeless && force) sessions_.evict(pending->session, "an administrator breaks its lock");
+    if (!sessions_.find(pending->session)->ending) {
+      if (isHopeless) co_return pending->isTooOld ? Errno::NOT_SUP : Errno::TIMED_OUT;
+      sendBreak(*pending);
+    }
+    co_await atMost(kBeatMs, pending->changed.next());
+  }
+  co_return Broken(*pending->result);
+}
+
+void LockService::sendBreak(Break& pending) {
+  // Repeatedly: it may overtake the grant, or be lost with a connection.
+  auto callback = sessions_.callbackOf(pending.session);
+  auto* ranges = table_.rangesOf(pending.session, pending.holder);
+  if (callback == nullptr || ranges == nullptr || std::exchange(pending.isAsking, true)) return;
+  pending.holder.pid = ranges->all().front().pid;  // processes can share an owner
+  auto request = callback->breakLocksRequest();
+  toWire(pending.holder, request.initHolder());
+  auto answered = [&pending](kj::Maybe<kj::Exception>&& failure) {
+    pending.isAsking = false;
+    KJ_IF_MAYBE(e, failure) pending.isTooOld = e->getType() == kj::Exception::Type::UNIMPLEMENTED;
+    if (pending.isTooOld) pending.changed.wake();
+  };
+  pending.asked =
+      attempt(request.send().ignoreResult()).then(kj::mv(answered)).eagerlyEvaluate(nullptr);
+}
+
+void LockService::finishBreaks() {
+  for (auto& pending : breaks_) {
+    if (pending.result || table_.rangesOf(pending.session, pending.holder) != nullptr) continue;
+    pending.result =
+        sessions_.find(pending.session)->ending ? Broken::WITH_SESSION : Broken::BY_CLIENT;
+    pending.changed.wake();
+  }
+}
+
 // --- failover ---
 
 bool LockService::holds(const Holder& holder) {
@@ -283,7 +340,12 @@ bool LockService::reclaim(SessionId id, const std::vector<FileLock>& locks,
     }
     first |= grace_.awaits(holder);
   };
-  for (auto predecessor : predecessors) table_.transfer(predecessor, id);
+  for (auto predecessor : predecessors) {
+    table_.transfer(predecessor, id);
+    for (auto& pending : breaks_) {
+      if (pending.session == predecessor) pending.session = id;
+    }
+  }
   for (auto predecessor : predecessors) takeFrom(predecessor);
   takeFrom(id);
   bool held = table_.claim(id, locks, first, now());

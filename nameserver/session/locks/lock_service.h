@@ -1,6 +1,6 @@
 #pragma once
 // The RPCs for flock and fcntl locks: blocked requests, delegations (G13), fairness to pollers
-// (G14), reclaims, and the eviction of holders that block others (S2).
+// (G14), reclaims, breaking (G16), and the eviction of holders that block others (S2).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 // Invariant: the table grants a lock at once, but tells its client after a confirmation of leadership
@@ -40,6 +40,9 @@ class LockService final : private SessionObserver, private Holders::Source {
   // The session then holds exactly these, and no delegation; its predecessors hold nothing.
   // False: one belongs to another session. REQUIRES: the predecessors are live and disconnected.
   Task<void> recallDelegations();  // waits a second at most
+  enum class Broken { BY_CLIENT, WITH_SESSION };
+  Task<Outcome<Broken>> breakLocks(SessionId id, FileLock holder, bool force);
+  // As Admin.breakLocks. REQUIRES: the grace period is over.
   void tick();
 
   const LockTable& table() const { return table_; }
@@ -47,6 +50,15 @@ class LockService final : private SessionObserver, private Holders::Source {
 
  private:
   class Waiter;
+  struct Break {
+    SessionId session;
+    FileLock holder;
+    std::optional<Broken> result =
+        {};  // set as soon as it holds nothing: it may lock again at once
+    bool isAsking = false, isTooOld = false;
+    Signal changed = {};
+    kj::Promise<void> asked = nullptr;
+  };
 
   void sessionFenced(SessionId id, bool) override;
   bool holds(const Holder& holder) override;
@@ -59,6 +71,8 @@ class LockService final : private SessionObserver, private Holders::Source {
   bool isDelegatedToOther(SessionId id, const FileLock& lock);
   void sendRecall(InodeId ino);
   Task<void> recallDelegation(InodeId ino);
+  void sendBreak(Break& pending);
+  void finishBreaks();
   void evictUnresponsive(const std::vector<SessionId>& blockers);
   kj::Promise<void> atMost(uint64_t ms, kj::Promise<void> wait);
   uint64_t now() { return clock_.bootMs(); }
@@ -73,6 +87,7 @@ class LockService final : private SessionObserver, private Holders::Source {
   LockTable table_;
   LockDelegates delegates_;
   LockPollers pollers_;
+  std::list<Break> breaks_;
   LastUsers lockers_;
   std::map<SessionId, std::set<InodeId>> presumed_;  // locked under an earlier leader (S9)
   std::map<uint64_t, Waiter*> waitersByNumber_;      // as the table knows them

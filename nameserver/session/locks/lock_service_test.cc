@@ -14,6 +14,11 @@ struct LocksAlone : BaseLayer {
     params.setWait(wait);
     return locks.lock(caller, params, make<Rpc::LockResults>());
   }
+  FileLock firstLock() const { return locks.table().list(InodeId(), 1).at(0).lock; }
+  kj::Promise<Errno> breakLocks(SessionId id, FileLock holder, bool force) {
+    kj::Promise<Outcome<LockService::Broken>> broken = locks.breakLocks(id, holder, force);
+    return broken.then([](auto&& outcome) { return outcome.err(); });
+  }
 
   LockService locks{env.clock, queries, replicator, table, grace, holders, pins};
 };
@@ -60,6 +65,52 @@ TEST(LockService, AfterAFailoverOnlyFilesThatAMissingSessionMayHaveLockedWait) {
   r.grace.tick();
   r.fence();
   EXPECT_EQ(r.finish(kj::mv(tried)), Errno::OK);
+}
+
+TEST(LockService, BreaksNoLockThatHasChangedHands) {
+  Rig<LocksAlone> r;
+  auto a = r.connect(r.a), b = r.connect(r.b);
+  ASSERT_EQ(r.finish(r.lock(a, kFileF)), Errno::OK);
+  auto otherPid = r.firstLock(), otherOwner = r.firstLock();
+  otherPid.pid += 1;
+  otherOwner.owner += 1;
+  EXPECT_EQ(r.finish(r.breakLocks(a.session, otherPid, true)), Errno::CHANGED);
+  EXPECT_EQ(r.finish(r.breakLocks(a.session, otherOwner, true)), Errno::CHANGED);
+  EXPECT_EQ(r.finish(r.breakLocks(b.session, r.firstLock(), true)), Errno::CHANGED);
+  EXPECT_EQ(r.finish(r.lock(b, kFileF)), Errno::AGAIN);
+}
+
+TEST(LockService, ALiveHolderThatKeepsItsLockIsEvictedOnlyByForce) {
+  for (bool isOld : {false, true}) {
+    Rig<LocksAlone> r;
+    r.a.seen.knowsBreaks = !isOld;
+    ASSERT_EQ(r.finish(r.lock(r.connect(r.a), kFileF)), Errno::OK);
+    auto keepRenewing = [&r]() {
+      for (uint64_t ms = 0; ms < 2 * kSessionPeriodMs; ms += 1000) {
+        r.table.find(kSessionA)->heardMs = r.env.clock.bootMs();
+        r.world.pass(1000);
+      }
+    };
+    auto asked = r.breakLocks(kSessionA, r.firstLock(), false);
+    keepRenewing();
+    EXPECT_EQ(r.finish(kj::mv(asked)), isOld ? Errno::NOT_SUP : Errno::TIMED_OUT);
+    EXPECT_FALSE(r.isEvicted(kSessionA));
+    auto forced = r.breakLocks(kSessionA, r.firstLock(), true);
+    keepRenewing();
+    EXPECT_FALSE(r.done(forced));
+    r.fence();
+    EXPECT_EQ(r.finish(kj::mv(forced)), Errno::OK);
+    EXPECT_TRUE(r.locks.table().empty());
+  }
+}
+
+TEST(LockService, BreakingEvictsAnUnresponsiveHolder) {
+  Rig<LocksAlone> r;
+  ASSERT_EQ(r.finish(r.lock(r.connect(r.a), kFileF)), Errno::OK);
+  auto asked = r.breakLocks(kSessionA, r.firstLock(), false);
+  r.world.pass(2 * kSessionPeriodMs);
+  r.fence();
+  EXPECT_EQ(r.finish(kj::mv(asked)), Errno::OK);
 }
 
 }  // namespace

@@ -451,6 +451,13 @@ bool LockTable::holds(SessionId session, InodeId ino) const {
   return places.contains({ino, LockSpace::POSIX}) || places.contains({ino, LockSpace::FLOCK});
 }
 
+const LockRanges* LockTable::rangesOf(SessionId session, const FileLock& lock) const {
+  auto* place = find(keyOf(lock));
+  if (place == nullptr) return nullptr;
+  auto found = place->held.find({session, lock.owner});
+  return found == place->held.end() || found->second.empty() ? nullptr : &found->second;
+}
+
 size_t LockTable::locksOf(SessionId session) const {
   auto found = sessions_.find(session);
   return found == sessions_.end() ? 0 : found->second.locks;

@@ -68,6 +68,8 @@ class LockTable {
   std::vector<Report> list(InodeId above, size_t reportsMax) const;
   // In order of inode, those of one all or none, at least of one inode.
   bool holds(SessionId session, InodeId ino) const;
+  const LockRanges* rangesOf(SessionId session, const FileLock& lock) const;
+  // All that its owner holds of its file, until the next change. Null: nothing.
   size_t locksOf(SessionId session) const;
   bool empty() const { return places_.empty(); }
 

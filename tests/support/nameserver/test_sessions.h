@@ -129,6 +129,7 @@ struct Client {
     std::vector<std::pair<uint64_t, uint64_t>> recalls;  // ino, sequence
     std::set<uint64_t> uses;
     size_t asked = 0, invalidations = 0, lockRecalls = 0;
+    bool knowsBreaks = true;  // it answers them, but releases nothing
   };
   class Callback final : public schema::Callback::Server {
    public:
@@ -136,6 +137,10 @@ struct Client {
     kj::Promise<void> drop(DropContext) override {
       seen_.invalidations += 1;
       return kj::READY_NOW;
+    }
+    kj::Promise<void> breakLocks(BreakLocksContext context) override {
+      if (seen_.knowsBreaks) return kj::READY_NOW;
+      return schema::Callback::Server::breakLocks(context);
     }
     kj::Promise<void> recallLocks(RecallLocksContext) override {
       seen_.lockRecalls += 1;
