@@ -23,7 +23,7 @@ a *--proxy*.
 An upload is atomic, and is on disk on every replica when it is acknowledged. It replaces a file in one step and preserves its
 owner, mode, ACL and extended attributes. This requires write permission on both the file and its directory.
 
-Tokens, WebDAV locks and unfinished uploads are stored in the cluster's directory /.dfs, which only root can enter. Any number of
+Tokens, logins, WebDAV locks and unfinished uploads are stored in the cluster's directory /.dfs, which only root can enter. Any number of
 gateways can therefore run behind a load balancer, without sticky sessions. SIGTERM gives requests in progress 20 seconds to finish.
 
 # OPTIONS
@@ -105,6 +105,8 @@ token of a system account that such a machine lacks keeps its ids, unless it was
 On any other gateway, as in a container, a token keeps the ids that it was created with. So does a token for _UID_:_GID_, everywhere.
 Use *dfs token revoke --user* when somebody leaves.
 
+Pages take users' names from the gateway's user database and from the tokens. Anonymous visitors see only uids.
+
 # REQUESTS
 
 GET or HEAD /file
@@ -116,6 +118,11 @@ GET /dir/
 	Returns all entries as JSON, unsorted. If text/html is accepted, returns a page of 1000 entries with links to the other pages,
 	sorted by ?sort=name|bytes|modified and &order=asc|desc. Each page scans the whole directory. With ?filter=_TEXT_ the pages have only
 	names that contain the text, in any case.
+
+GET /dir/?find=_TEXT_
+	The names in and below the directory that contain the text, in any case, as JSON or a page. With a \* for any text, the whole name must
+	match. It skips what the user may not list, follows no symbolic link, and takes &at=. It stops after 500 matches, 200,000 entries or 20
+	seconds, and then says so ("more" in JSON). A user may run up to four searches at once (429).
 
 GET or POST /dir/?archive[=zip|tar]
 	Streams the directory as an uncompressed archive; with &at= or below .snap, as it was then. The default is ZIP, or tar above 100,000
@@ -173,6 +180,43 @@ GET /healthz, /readyz, /metrics
 	Liveness; readiness (the name server has answered within 3 seconds); Prometheus metrics. They need no token. With a token these are
 	ordinary file names; /.dfs/healthz and so on always work. In a secure cluster the metrics need the token from
 	*dfs security token*.
+
+# LOGINS AND TOKENS
+
+Fields are sent as a URL-encoded form. Unknown ones get 400.
+
+POST /.dfs/login, POST /.dfs/logout
+	Exchange the field token for a cookie that all gateways accept for 30 days, and end that login. A token has at most 32 logins; a further
+	one ends the oldest. A change with the cookie needs an Origin or Sec-Fetch-Site header for this origin. Browsers get the login form
+	instead of a Basic challenge. /?basic sends the challenge, for a cluster that is too full to store a login.
+
+POST /.dfs/tokens
+	Create a token (201). The optional fields are label (64 bytes), path (within the caller's directory), for (like 90d), and write, history
+	and admin (yes or no). What is omitted is inherited, except admin. More than the caller's token has is 403. A token from
+	*dfs token create* may have 100 descendants, four levels deep (409); expired ones make room.
+
+GET /.dfs/tokens, DELETE /.dfs/tokens/_ID_
+	List the caller's token and its descendants, and revoke one with its own descendants. A read-only token cannot revoke itself.
+
+# ADMINISTRATION
+
+These need a token from *dfs token create --admin*. They, and ?quotas, then reach every directory, by a path without symbolic links.
+
+GET /.dfs/load[?by=program|user|machine], GET /.dfs/limits
+	The load and the limits, as JSON or a page.
+
+POST /.dfs/limits
+	Replace the limit of the field user or machine with the rates ops, read and write. It expires after the field for, if given. A lone
+	ops=none removes it.
+
+GET /dir/?settings
+	The directory's usage, quota and snapshot schedules, as JSON or a page.
+
+POST /dir/?set-quota
+	Set bytes (like 10G), inodes or both; with each=yes, for each subdirectory. An omitted limit is kept, and none removes one.
+
+POST /dir/?set-schedule
+	Set a schedule from the fields every (like 1h) and keep; keep=none ends it.
 
 # RESUMABLE UPLOADS
 

@@ -15,6 +15,7 @@
 
 #include <pwd.h>
 
+#include <algorithm>
 #include <iostream>
 #include <set>
 
@@ -28,6 +29,7 @@ struct TokenArguments {
   std::string life;
   bool readOnly = false;
   bool noHistory = false;
+  bool admin = false;
   bool json = false;
 };
 
@@ -48,14 +50,17 @@ Task<void> createOne(State& state, const Caller& self, const TokenArguments& a) 
   identity.subtree = subtreeOf(a.subtree);
   identity.readOnly = a.readOnly;
   identity.history = !a.noHistory;
+  identity.admin = a.admin;
+  if (a.admin && !identity.subtree.empty())
+    failCommand(kExitUsage, "an administrator's token covers the whole cluster; use --path /");
   auto path = pathOf(identity.subtree);
   Tree tree(state.tree().host(), identity.caller);
   auto top = co_await tree.find(path + "/");
   if (!top.ok()) failErrno(path + " in the cluster, for " + a.word, top.err());
   auto writes = co_await tree.may(**top, kToWrite);
-  auto secret = co_await createToken(state, identity, lifeSec);
+  auto secret = co_await createToken(state, identity, lifeSec, self.uid);
   std::cout << secret << "\n";
-  if (writes != Errno::OK && !a.readOnly) {
+  if (writes != Errno::OK && !a.readOnly && !a.admin) {
     std::cerr << "dfs: " << shown(a.word) << " may not write in " << shown(path)
               << " itself; chown or chmod on a mount changes that\n";
   }
@@ -69,6 +74,10 @@ nlohmann::ordered_json jsonOf(const Token& token) {
                                  {"history", who.history},      {"created", isoTime(token.created)},
                                  {"expires", nullptr}};
   if (token.expires != 0) json["expires"] = isoTime(token.expires);
+  json["admin"] = who.admin;
+  json["label"] = token.label;
+  json["parent"] = nullptr;
+  if (!token.ancestors.empty()) json["parent"] = tokenId(token.ancestors.back());
   return json;
 }
 
@@ -76,13 +85,17 @@ Task<void> listAll(State& state, const Caller& self, const TokenArguments& a) {
   auto tokens = co_await listTokens(state);
   auto list = nlohmann::ordered_json::array();
   std::vector<Cells> rows = {{"ID", "USER", "MAY", "CREATED", "EXPIRES", "PATH"}};
+  bool showsParents = std::ranges::any_of(tokens, [](auto& one) { return !one.ancestors.empty(); });
+  if (showsParents) rows[0].insert(rows[0].end(), {"PARENT", "LABEL"});
   for (auto& token : tokens) {
     auto& who = token.identity;
     if (!isOwnedBy(who, self)) continue;
     list.push_back(jsonOf(token));
-    auto may = std::string(who.readOnly ? "read" : "write") + (who.history ? "" : ",no-history");
+    auto may = rightsText(who);
     rows.push_back({tokenId(token.hash), who.user, may, isoTime(token.created),
                     token.expires == 0 ? "never" : isoTime(token.expires), pathOf(who.subtree)});
+    auto parent = token.ancestors.empty() ? "" : tokenId(token.ancestors.back());
+    if (showsParents) rows.back().insert(rows.back().end(), {parent, token.label});
   }
   if (a.json) {
     std::cout << dumped(nlohmann::ordered_json{{"schema", 1}, {"tokens", list}}, 2) << "\n";
@@ -117,7 +130,7 @@ Task<void> revokeSome(State& state, const Caller& self, const TokenArguments& a)
     bool meant = a.user.empty() ? tokenId(token.hash) == a.word || token.hash == tokenHash(a.word)
                                 : isTokenOf(token.identity, a.user, uids);
     if (!meant || !isOwnedBy(token.identity, self)) continue;
-    co_await revokeToken(state, token.hash);
+    co_await revokeToken(state, token.hash, self.uid);
     std::cout << "revoked " << tokenId(token.hash) << " of " << shown(token.identity.user) << "\n";
     found = true;
   }
@@ -191,6 +204,7 @@ void dfs::addToken(Tool& tool) {
       ->type_name("DIR");
   create->add_flag("--read-only", a->readOnly, "Allow reading only");
   create->add_flag("--no-history", a->noHistory, "Deny access to old versions and deleted files");
+  create->add_flag("--admin", a->admin, "Also show load, and edit quotas, schedules and limits");
   create->add_option("--for", a->life, "Expire after this time, like 12h or 90d")
       ->type_name("TIME");
   does(create, gateway::createOne);

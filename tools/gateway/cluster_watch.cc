@@ -59,13 +59,28 @@ Task<void> ClusterWatch::whenReady() {
 }
 
 Task<std::string> ClusterWatch::status() {
-  auto asked = kj::Promise<capnp::Capability::Client>(admin_.reach(kElectionMs)).then([](capnp::Capability::Client door) {
-    auto admin = door.castAs<schema::NameDoor>().adminRequest().send().getAdmin();
-    return admin.statusRequest().send().then(
-        [](auto&& answer) { return std::string(answer.getJson().cStr()); });
-  });
+  return ask(Report::STATUS);
+}
+
+Task<std::string> ClusterWatch::load() {
+  return ask(Report::LOAD);
+}
+
+Task<std::string> ClusterWatch::ask(Report report) {
+  auto asked = kj::Promise<capnp::Capability::Client>(admin_.reach(kElectionMs))
+                   .then([report](capnp::Capability::Client door) {
+                     auto admin = door.castAs<schema::NameDoor>().adminRequest().send().getAdmin();
+                     auto text = [](auto&& answer) { return std::string(answer.getJson().cStr()); };
+                     return report == Report::LOAD
+                                ? admin.loadRequest().send().then(kj::mv(text))
+                                : admin.statusRequest().send().then(kj::mv(text));
+                   });
   auto answer = co_await attempt(withTimeout(env_, kStatusMs, kj::mv(asked)));
   KJ_IF_MAYBE(json, answer.value) co_return kj::mv(*json);
+  KJ_IF_MAYBE(e, answer.failure) {
+    if (report == Report::LOAD && e->getType() == kj::Exception::Type::UNIMPLEMENTED)
+      refuse(409, "the name servers are too old to report load; upgrade them");
+  }
   admin_.disconnect();
   refuseAway();
 }

@@ -22,10 +22,14 @@ class ClusterWatch {
   Task<void> whenReady();
   // Refuses (503) once the name server has been away for longer than the patience.
   Task<std::string> status();  // of Admin.status; refuses (503) within seconds
+  Task<std::string> load();    // of Admin.load, likewise
   Task<void> sampleTraffic();  // for ever
   std::vector<page::TrafficSample> traffic() const { return traffic_.samples(env_.clock.bootMs()); }
 
  private:
+  enum class Report { STATUS, LOAD };
+  Task<std::string> ask(Report report);
+
   Env& env_;
   Vfs& vfs_;
   const uint64_t patienceMs_;

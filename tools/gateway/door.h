@@ -18,8 +18,20 @@ bool onlyReads(std::string_view method);
 
 std::string tokenOf(const Request& request);  // the Bearer token or the Basic password, unchecked
 
+bool isNavigation(const Request& request);  // a browser will show the answer
+bool needsBasic(const Request& request);    // it asks for that, or for what the status token guards
+bool usesLoginForm(const Request& request);
+// It is a navigation or comes from the page's scripts, and must not get a Basic challenge: a browser
+// would keep that password beyond a logout.
+
+std::string loginCookieOf(const Request& request, const Door& door);  // its secret, or empty
+std::string loginCookie(const Request& request, const Door& door, const std::string& secret);
+// The value of Set-Cookie. An empty secret deletes the cookie.
+void admitLoginRequest(const Request& request, const Door& door);  // 403 as below
+
 std::string secretOf(const Request& request, const Door& door);
-// The Bearer token or the Basic password; empty: it is served anonymously. 401: there is none.
+// The Bearer token, the Basic password or the login cookie; empty: it is served anonymously.
+// 401: there is none.
 // 403: it would cross a network in the clear, or a page of another site has sent the request.
 
 }  // namespace dfs::gateway

@@ -1,6 +1,7 @@
 
 #include "tools/gateway/door.h"
 #include "tools/gateway/http/refusal.h"
+#include "tools/gateway/login.h"
 #include "tools/gateway/routes/json.h"
 
 #include <gtest/gtest.h>
@@ -47,6 +48,33 @@ TEST(GatewayDoor, TakesAnEmptyBearerForNoLogin) {
   Door open{false, true, true, {}};
   EXPECT_EQ(outcomeOf(open, "::1", {{"Authorization", "Bearer "}}), "");
   EXPECT_EQ(outcomeOf(open, "::1", {{"Authorization", "Bearer x"}}), "x");
+}
+
+TEST(GatewayDoor, TakesALoginCookieOnlyFromItsOwnPages) {
+  auto from = [](const char* site, const char* cookie) {
+    return Query{{"Sec-Fetch-Site", site}, {"Cookie", cookie}};
+  };
+  Door tls{true, false, false, {}};
+  auto both = "a=\"; dfs-login=login_1; __Host-dfs-login=login_2";
+  EXPECT_EQ(outcomeOf(tls, "192.0.2.1", from("same-origin", both)), "login_2");
+  EXPECT_EQ(outcomeOf(tls, "192.0.2.1", from("same-site", both)), "403");
+  EXPECT_EQ(outcomeOf(tls, "192.0.2.1", {{"Cookie", both}}), "403");
+  EXPECT_EQ(outcomeOf({}, "192.0.2.1", from("same-origin", both)), "403");
+  EXPECT_EQ(outcomeOf(tls, "::1", from("same-origin", "dfs-login=login_1")), "401");
+  EXPECT_EQ(outcomeOf({}, "::1", from("same-origin", "dfs-login=login_1")), "login_1");
+  EXPECT_EQ(outcomeOf({}, "::1", from("same-origin", "dfs-login=login_../x")), "401");
+  EXPECT_EQ(outcomeOf(tls, "::1", {{"Cookie", both}, {"Authorization", "Bearer x"}}), "x");
+}
+
+TEST(GatewayLogin, LeadsToNoOtherHost) {
+  Request request;
+  request.url = "/.dfs/login?next=%2Fa%2520b%2F%3Fdeleted";
+  EXPECT_EQ(urlAfterLogin(request), "/a%20b/?deleted");
+  for (auto next :
+       {"", "//a.invalid", "/%5Ca.invalid", "/%09/a.invalid", "http://a.invalid", "/%0d%0aX:y"}) {
+    request.url = std::string("/.dfs/login?next=") + next;
+    EXPECT_EQ(urlAfterLogin(request), "/") << next;
+  }
 }
 
 TEST(GatewayShares, EachAccountLeavesRoomForTheNext) {

@@ -8,7 +8,10 @@
 #include "common/program/metrics.h"
 #include "common/text/time_text.h"
 #include "tools/gateway/door.h"
+#include "tools/gateway/login.h"
+#include "tools/gateway/page/account.h"
 #include "tools/gateway/router.h"
+#include "tools/gateway/state/browser_logins.h"
 #include "tools/gateway/state/logins.h"
 #include "tools/gateway/state/uploads.h"
 
@@ -20,6 +23,7 @@ namespace {
 constexpr uint64_t kVfsMemoryBytes = 128u << 20;
 constexpr uint64_t kTidySecMax = 600;
 constexpr uint64_t kSurveySec = 10;
+constexpr size_t kSearchesMax = 6;
 
 VfsOptions vfsOptionsOf(const GatewayOptions& options) {
   VfsOptions vfs;
@@ -96,7 +100,10 @@ class RunningGateway final : public Gateway {
     auto began = clock.now();
     page::Context context;
     auto refused = [&](kj::Exception&& failure) {
-      return refusalResponse(request, context, refusalFor(failure));
+      auto refusal = refusalFor(failure);
+      if (refusal.status == 401 && wantsHtml(request) && !needsBasic(request))
+        return loginPrompt(request, refusal);
+      return refusalResponse(request, context, refusal);
     };
     auto response =
         co_await kj::Promise<Response>(answer(request, context)).catch_(kj::mv(refused));
@@ -111,17 +118,44 @@ class RunningGateway final : public Gateway {
     co_return response;
   }
 
+  Response loginPrompt(const Request& request, const Refusal& refusal) {
+    bool hasCookie = !loginCookieOf(request, door_).empty();
+    bool hasTried = hasCookie || request.method != "GET" || !isNavigation(request);
+    bool isTyped = request.fields["sec-fetch-site"] == "none";
+    Response response(
+        401, kHtmlType,
+        page::login(urlAfterLogin(request), hasTried ? refusal.sentence : "", isTyped));
+    // An outdated cookie would keep this browser from what visitors may see.
+    if (hasCookie && door_.anonymous && request.method == "GET")
+      response.add("Set-Cookie", loginCookie(request, door_, ""));
+    return response;
+  }
+
   Task<Response> answer(Request& request, page::Context& context) {
     if (request.method == "OPTIONS") co_return capabilities();
     auto target = parseTarget(request.url);
     if (auto open = answerAnybody(request, target)) co_return kj::mv(*open);
-    auto call = co_await logIn(request, kj::mv(target));
+    if (isLoginRoute(target.names)) {
+      co_await cluster_.whenReady();
+      co_return co_await answerLoginRoute(services_, door_, request);
+    }
+    auto secret = secretOf(request, door_);
+    // Also a user whose directory is gone can log out.
+    if (isLoginSecret(secret)) context.login = page::Login::COOKIE;
+    auto call = co_await logIn(request, kj::mv(target), kj::mv(secret));
+    if (!call->identity.isNamed() && isNavigation(request)) {
+      std::set<uint32_t> uids{call->identity.caller.uid};
+      auto names = co_await userNames_.of(uids);
+      if (!names.empty()) call->userName = names.begin()->second;
+    }
     context = call->pageContext();
     if (call->secret.empty() && trust_.isClosed() && asksForStatus(call->target.names)) {
       refuse(401,
              "the status of a secure cluster needs a token; `dfs token create USER` makes one");
     }
     auto response = co_await route(*call, cluster_);
+    // After a logout, the Back button must show nothing.
+    if (isLoginSecret(call->secret)) response.addUnlessThere("Cache-Control", "no-store");
     if (response.stream.get() != nullptr) response.stream = response.stream.attach(kj::mv(call));
     co_return response;
   }
@@ -131,7 +165,7 @@ class RunningGateway final : public Gateway {
     auto& names = target.names;
     if (request.method != "GET" && request.method != "HEAD") return {};
     bool own = names.size() == 2 && names[0] == kStateName;
-    bool logsIn = request.fields.has("authorization");
+    bool logsIn = request.fields.has("authorization") || !loginCookieOf(request, door_).empty();
     bool monitors = trust_.isClosed() && logsIn && trust_.acceptsToken(tokenOf(request));
     bool top = names.size() == 1 && !target.endsInSlash && (!logsIn || monitors);
     if ((own || top) && names.back() == "metrics" && trust_.isClosed() && !monitors) {
@@ -143,8 +177,7 @@ class RunningGateway final : public Gateway {
     return {};
   }
 
-  Task<kj::Own<Call>> logIn(Request& request, Target target) {
-    auto secret = secretOf(request, door_);
+  Task<kj::Own<Call>> logIn(Request& request, Target target, std::string secret) {
     co_await cluster_.whenReady();
     auto identity = co_await logins_.identify(secret);
     request.slot = secret.empty() ? visitorSlot(request.peer)
@@ -194,9 +227,13 @@ class RunningGateway final : public Gateway {
     co_await cluster_.whenReady();
     // A clock that is wrong at the start gets an hour to be corrected.
     auto steadySec = clockWatch_.steadyMs() / 1000;
-    if (steadySec >= options_.uploadLifeSec || (!clockWatch_.hasJumped() && steadySec >= 3'600))
+    bool trustsClock =
+        steadySec >= options_.uploadLifeSec || (!clockWatch_.hasJumped() && steadySec >= 3'600);
+    if (trustsClock)
       co_await removeUploadsBefore(state_, state_.nowSec() - int64_t(options_.uploadLifeSec));
     co_await state_.prepare();
+    co_await removeOrphanedTokens(state_);
+    co_await removeEndedLogins(state_, trustsClock);
   }
 
   Task<void> keepTidy() {
@@ -232,16 +269,26 @@ class RunningGateway final : public Gateway {
   Buffers buffers_;
   FairShare users_{options_.server.connectionsMax};
   FairShare visitors_{FairShare::shareOf(options_.server.connectionsMax)};
+  FairShare searches_{kSearchesMax};
   kj::Own<Vfs> vfs_ = newVfs(env_, vfsOptionsOf(options_));
   TreeHost host_{env_, *vfs_, "dfs-http"};
   ClusterWatch cluster_{env_, *vfs_, options_.nameservers, options_.patienceMs,
                         groupMemoryFor(options_.nameservers)};
   State state_{host_};
   Logins logins_{state_, options_.anonymous, options_.patienceMs};
+  UserNames userNames_{env_.clock, logins_};
   DavLocks locks_{state_};
   ClockWatch clockWatch_{env_.clock};
-  Services services_{
-      state_, logins_, locks_, buffers_, types_, options_.patienceMs, options_.uploadLifeSec};
+  Services services_{state_,
+                     logins_,
+                     userNames_,
+                     locks_,
+                     buffers_,
+                     users_,
+                     searches_,
+                     types_,
+                     options_.patienceMs,
+                     options_.uploadLifeSec};
   std::map<unsigned, uint64_t> answers_;  // by status
   Histogram waits_;
   kj::Own<Server> server_;

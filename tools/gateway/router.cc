@@ -2,10 +2,9 @@
 
 #include "common/text/name_text.h"
 #include "tools/gateway/door.h"
+#include "tools/gateway/load_routes.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"
-
-#include <algorithm>
 
 namespace dfs::gateway {
 namespace {
@@ -18,6 +17,8 @@ Task<Response> routeGet(Call& call) {
   if (call.asks("deleted")) co_return co_await getDeleted(call);
   if (call.asks("snapshots")) co_return co_await getSnapshots(call);
   if (call.asks("quotas")) co_return co_await getQuotas(call);
+  if (call.asks("settings")) co_return co_await getSettings(call);
+  if (call.asks("find")) co_return co_await findByName(call);
   if (call.asks("archive")) co_return co_await getArchive(call);
   auto inode = co_await call.find();
   if (inode.isDirectory()) co_return co_await getListing(call, inode);
@@ -29,13 +30,15 @@ Task<Response> routePost(Call& call) {
   if (call.asks("restore")) return postRestore(call);
   if (call.asks("create-snapshot")) return createSnapshot(call);
   if (call.asks("remove-snapshot")) return removeSnapshot(call);
+  if (call.asks("set-quota")) return postQuota(call);
+  if (call.asks("set-schedule")) return postSchedule(call);
   if (call.request.fields.has("tus-resumable")) return beginUpload(call);
   if (mainValueOf(call.field("content-type")) == "multipart/form-data") return postForm(call);
   // A ?restore that is misspelt or left out must not empty the file.
   if (!call.target.query.empty()) {
     refuse(400,
-           "POST takes ?restore, ?archive, ?create-snapshot, ?remove-snapshot, or a body and no "
-           "query");
+           "POST takes ?restore, ?archive, ?create-snapshot, ?remove-snapshot, ?set-quota, "
+           "?set-schedule, or a body and no query");
   }
   if (call.request.length == 0 && !call.request.fields.has("content-length"))
     refuse(411, "send the file as the body, or add ?restore");
@@ -57,6 +60,7 @@ Task<Response> routeOwn(Call& call, ClusterWatch& cluster) {
   auto& names = call.target.names;
   auto& method = call.request.method;
   if (names.size() == 3 && names[1] == "uploads") return continueUpload(call, names[2]);
+  if (isLoadRoute(names)) return answerLoadRoute(call, cluster);
   if (!onlyReads(method)) refuse(403, "the gateway uses the name /.dfs itself; choose another");
   if (!asksForStatus(names) || method == "PROPFIND") refuse(Errno::NO_ENT);
   return getStatus(call, cluster);
@@ -88,6 +92,9 @@ void checkChange(const Call& call) {
   // Nor must a guess like DELETE /dir/?snapshot=NAME remove the directory.
   if (call.request.method == "DELETE" && (call.asks("snapshot") || call.asks("quota") || call.asks("quotas")))
     refuse(400, "DELETE removes files; for a snapshot, POST ?remove-snapshot=NAME");
+  if (call.asks("find") || call.asks("settings")) refuse(400, "?find and ?settings take GET");
+  if (call.request.method != "POST" && (call.asks("set-quota") || call.asks("set-schedule")))
+    refuse(400, "?set-quota and ?set-schedule take POST");
 }
 
 constexpr std::pair<std::string_view, Task<Response> (*)(Call&)> kRoutes[] = {
@@ -104,11 +111,6 @@ constexpr std::pair<std::string_view, Task<Response> (*)(Call&)> kRoutes[] = {
     {"LOCK", lockName},
     {"UNLOCK", unlockName}};
 
-void addUnlessThere(Response& response, const char* name, const char* value) {
-  auto isIt = [name](auto& field) { return std::string_view(field.first) == name; };
-  if (std::none_of(response.fields.begin(), response.fields.end(), isIt)) response.add(name, value);
-}
-
 }  // namespace
 
 bool asksForStatus(const std::vector<std::string>& names) {
@@ -118,6 +120,7 @@ bool asksForStatus(const std::vector<std::string>& names) {
 }
 
 Task<Response> route(Call& call, ClusterWatch& cluster) {
+  if (isWithin(call.target.names, {kStateName, "tokens"})) return routeTokens(call);
   bool isOwn = isWithin(call.target.names, {kStateName});
   bool downloads = !isOwn && call.request.method == "POST" && call.asks("archive");
   if (!downloads && !onlyReads(call.request.method)) checkChange(call);
@@ -152,9 +155,10 @@ Response refusalResponse(const Request& request, const page::Context& context,
 void addCommonFields(const Request& request, Response& response) {
   response.add("X-Content-Type-Options", "nosniff");
   response.add("Vary", "Accept");
-  addUnlessThere(response, "Cache-Control", "private, no-cache");
-  addUnlessThere(response, "Content-Security-Policy", page::kContentSecurityPolicy);
-  if (response.status == 401) response.add("WWW-Authenticate", "Basic realm=\"DFS\"");
+  response.addUnlessThere("Cache-Control", "private, no-cache");
+  response.addUnlessThere("Content-Security-Policy", page::kContentSecurityPolicy);
+  if (response.status == 401 && !usesLoginForm(request))
+    response.add("WWW-Authenticate", "Basic realm=\"DFS\"");
   if (response.status == 405) response.add("Allow", kAllowed);
   if (response.status == 503 || response.status == 429) response.add("Retry-After", "5");
   if (request.fields.has("tus-resumable")) {

@@ -15,6 +15,10 @@ constexpr size_t kAuditedTextBytesMax = 1024;
 constexpr const char *kGatewayStateName = ".dfs", *kTokensName = "tokens";
 constexpr size_t kTokenHashBytes = 64, kTokenIdBytes = 12;
 
+uint32_t auditedUid(schema::Credentials::Reader user) {
+  return user.getUid() == 0 ? user.getOnBehalfOf() : user.getUid();
+}
+
 std::string auditedText(Bytes bytes) {
   return meta::textOf(bytes.slice(0, kj::min(bytes.size(), kAuditedTextBytesMax)));
 }
@@ -63,14 +67,14 @@ std::string CommandAudit::pathOf(uint64_t ino) {
 
 CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetQuotaParams::Reader params) {
   auto what = quotaChange(params.getSet());
-  return {
-      {params.getCredentials().getUid(), what + " on " + pathOf(params.getSet().getDirectory())}};
+  return {{auditedUid(params.getCredentials()),
+           what + " on " + pathOf(params.getSet().getDirectory())}};
 }
 
 CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetDefaultQuotaParams::Reader params) {
   auto what = quotaChange(params.getSet()) + " for each subdirectory";
-  return {
-      {params.getCredentials().getUid(), what + " on " + pathOf(params.getSet().getDirectory())}};
+  return {{auditedUid(params.getCredentials()),
+           what + " on " + pathOf(params.getSet().getDirectory())}};
 }
 
 CommandAudit::Actions CommandAudit::actionsOf(Rpc::KeepingParams::Reader params) {
@@ -96,7 +100,7 @@ CommandAudit::Actions CommandAudit::actionsOf(Rpc::PurgeParams::Reader params) {
 CommandAudit::Actions CommandAudit::actionsOf(Rpc::ChangeSnapshotsParams::Reader params) {
   auto text = snapshotChange(params.getChange());
   if (text.empty()) return {};
-  return {{params.getCredentials().getUid(), text}};
+  return {{auditedUid(params.getCredentials()), text}};
 }
 
 std::string CommandAudit::snapshotChange(schema::SnapshotChange::Reader change) {
@@ -144,7 +148,7 @@ CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetLoadLimitParams::Reader pa
   if (params.getForSec() != 0) what += " for " + exactDuration(params.getForSec());
   auto subject = limit.machine.empty() ? "uid " + std::to_string(limit.uid)
                                        : "the machine " + auditedText(meta::bytesOf(limit.machine));
-  return {{params.getCredentials().getUid(), what + " on " + subject}};
+  return {{auditedUid(params.getCredentials()), what + " on " + subject}};
 }
 
 // --- tokens ---
@@ -158,7 +162,7 @@ CommandAudit::Actions CommandAudit::actionsOf(Rpc::ApplyParams::Reader params) {
   TokenDirectories known;
   auto text = tokenChange(params.getCommand().getDo(), known);
   if (text.empty()) return {};
-  return {{params.getCommand().getCredentials().getUid(), text}};
+  return {{auditedUid(params.getCommand().getCredentials()), text}};
 }
 
 CommandAudit::Actions CommandAudit::inBatch(capnp::List<Rpc::Ordered>::Reader commands) {
@@ -168,7 +172,7 @@ CommandAudit::Actions CommandAudit::inBatch(capnp::List<Rpc::Ordered>::Reader co
   for (unsigned i = 0; i < commands.size(); ++i) {
     auto command = commands[i].getCommand();
     auto text = tokenChange(command.getDo(), known);
-    if (!text.empty()) all.push_back({command.getCredentials().getUid(), text, i});
+    if (!text.empty()) all.push_back({auditedUid(command.getCredentials()), text, i});
   }
   return all;
 }

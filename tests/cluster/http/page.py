@@ -304,12 +304,9 @@ def tells_of_a_store_that_stops(b):
     b.look('status')
 
 
-def main():
+def run(*steps):
     with Browser() as b:
-        for step in (logs_in_and_makes_a_folder, uploads_and_downloads, shows_progress_and_cancels, renames_odd_names,
-                     replaces_and_restores_a_version, deletes_and_restores, works_without_scripts, says_what_is_wrong,
-                     pages_through_a_large_folder, filters_and_selects, takes_and_browses_a_snapshot, shows_usage_and_quotas,
-                     tells_of_a_store_that_stops):
+        for step in steps:
             print(time.strftime('%T'), step.__name__.replace('_', ' '), flush=True)
             try:
                 step(b)
@@ -321,4 +318,7 @@ def main():
 
 
 if __name__ == '__main__':
-    main()
+    run(logs_in_and_makes_a_folder, uploads_and_downloads, shows_progress_and_cancels, renames_odd_names,
+        replaces_and_restores_a_version, deletes_and_restores, works_without_scripts, says_what_is_wrong,
+        pages_through_a_large_folder, filters_and_selects, takes_and_browses_a_snapshot, shows_usage_and_quotas,
+        tells_of_a_store_that_stops)

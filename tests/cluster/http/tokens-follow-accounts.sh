@@ -54,6 +54,7 @@ for machine in first second container; do
   as nobody $machine expect 200 /public/
 done
 as visitor first expect 200 /project/results
+for user in frank erin; do token[of-$user]=$(as $user container http /.dfs/tokens -d '' | jq -er .token); done
 
 # Requests that their client keeps open: they go on when the file `go` appears.
 await_go() { touch "began-$1"; until_true 100 test -e go; }
@@ -83,7 +84,8 @@ chmod 700 "$M1/closing"
 for machine in first second; do
   soon bob $machine 403 /project/results
   soon frank $machine 200 /project/results
-  for user in carol dave erin; do soon $user $machine 401 /public/; done
+  soon of-frank $machine 200 /project/results
+  for user in carol dave erin of-erin; do soon $user $machine 401 /public/; done
   as bob $machine expect 403 /project/results -X DELETE
   for user in alice ids; do as $user $machine expect 200 /project/results; done
 done

@@ -48,6 +48,12 @@ struct Response {
     add("Content-Type", kj::mv(type));
   }
   void add(const char* name, std::string value) { fields.emplace_back(name, kj::mv(value)); }
+  void addUnlessThere(const char* name, const char* value) {
+    for (auto& field : fields) {
+      if (std::string_view(field.first) == name) return;
+    }
+    add(name, value);
+  }
 
   unsigned status;
   std::vector<std::pair<const char*, std::string>> fields;

@@ -25,9 +25,12 @@ constexpr const char* kBegin = R"(<!doctype html>
 <path id="i-delete" d="M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13"/>
 <path id="i-restore" d="M8 4L4 8l4 4M4 8h10a6 6 0 0 1 0 12H8"/>
 <path id="i-snapshot" d="M3 8h4l2-3h6l2 3h4v11H3zM12 10a3 3 0 1 0 0 6 3 3 0 0 0 0-6"/>
+<path id="i-move" d="M3 5h6l2 3h10v11H3zM8 13.5h8M13.5 11l2.5 2.5-2.5 2.5"/>
+<path id="i-find" d="M10 4a6 6 0 1 0 0 12 6 6 0 0 0 0-12M14.5 14.5L20 20"/>
+<path id="i-settings" d="M4 7h16M4 17h16M9 4v6M15 14v6"/>
 </defs></svg>
 <header><a class="brand" href="/"><img src="/.dfs/logo.svg" alt="" width="26" height="26">DFS</a>
-<nav aria-label="Sections">{}</nav><span class="user">{}</span></header>
+<nav aria-label="Sections">{}</nav><span class="user">{}</span>{}</header>
 <main><p id="message" role="status"></p>
 )";
 
@@ -180,10 +183,53 @@ Html factsTable(const char* title, const Row& heads, const std::vector<Row>& row
               title, head, body);
 }
 
+Html textField(const char* label, const char* name, const std::string& hint,
+               const std::string& value) {
+  return html(R"(<label>{}<input name="{}" placeholder="{}" value="{}" autocomplete="off" )"
+              R"(autocapitalize="off" spellcheck="false"></label>)",
+              label, name, hint, value);
+}
+
+Html hiddenField(const char* name, const std::string& value) {
+  return html(R"(<input type="hidden" name="{}" value="{}">)", name, value);
+}
+
+Html settingsForm(const std::string& url, const Html& fields, const char* button) {
+  return html(R"(<form class="card fields" method="post" action="{}" data-submit="save">{})"
+              R"(<button class="primary">{}</button></form>)",
+              url, fields, button);
+}
+
+Html removalForm(const std::string& url, const Html& hiddenFields, const std::string& what) {
+  return html(R"(<form method="post" action="{}" data-submit="remove">{})"
+              R"(<button aria-label="Remove {}">Remove</button></form>)",
+              url, hiddenFields, what);
+}
+
+Html settingsLink(const std::string& path) {
+  return html(R"(<a class="icon" href="{}?settings" title="Quota and schedules" )"
+              R"(aria-label="Settings of {}">{}</a>)",
+              urlOf(path, true), path, icon("settings"));
+}
+
 Html pageBegin(const Context& context, const std::string& title, Section section) {
   auto tabs = tab("/", "Files", section == Section::FILES);
   if (context.seesStatus) tabs += tab("/.dfs/", "Status", section == Section::STATUS);
-  return html(kBegin, title, tabs, context.user);
+  if (context.administers) {
+    tabs += tab("/.dfs/load", "Load", section == Section::LOAD);
+    tabs += tab("/?quotas", "Quotas", section == Section::QUOTAS);
+  }
+  if (context.login == Login::TOKEN || context.login == Login::COOKIE)
+    tabs += tab("/.dfs/tokens", "Tokens", section == Section::TOKENS);
+  Html account;
+  if (context.login == Login::VISITOR)
+    account = html(R"(<a class="button" href="/.dfs/login">Log in</a>)");
+  if (context.login == Login::COOKIE) {
+    account = html(R"(<form id="logout" method="post" action="/.dfs/logout">)"
+                   "<button>Log out</button></form>");
+  }
+  return html(kBegin, title, tabs, context.userName.empty() ? context.user : context.userName,
+              account);
 }
 
 Html pageEnd() {

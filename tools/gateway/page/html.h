@@ -60,7 +60,15 @@ Html inodesGauge(Fill fill);
 using Row = std::vector<Html>;
 Html factsTable(const char* title, const Row& heads, const std::vector<Row>& rows);
 
-enum class Section { FILES, STATUS };
+Html textField(const char* label, const char* name, const std::string& hint,
+               const std::string& value = "");
+Html hiddenField(const char* name, const std::string& value);
+Html settingsForm(const std::string& url, const Html& fields, const char* button);
+Html removalForm(const std::string& url, const Html& hiddenFields, const std::string& what);
+// Both are POSTed; with scripts, without leaving the page.
+Html settingsLink(const std::string& path);
+
+enum class Section { FILES, STATUS, LOAD, QUOTAS, TOKENS };
 Html pageBegin(const Context& context, const std::string& title, Section section = Section::FILES);
 Html pageEnd();
 

@@ -102,16 +102,14 @@ Html pastBanner(const Context& context) {
 }
 
 Html selectionAndFilter(const Context& context, const Paging& paging) {
-  auto hidden = [](const char* name, const std::string& value) {
-    return html(R"(<input type="hidden" name="{}" value="{}">)", name, value);
-  };
-  auto kept = hidden("sort", paging.sort);
-  if (paging.descending) kept += hidden("order", "desc");
-  if (!context.at.empty()) kept += hidden("at", context.at);
-  auto remove =
-      html(R"(<button type="button" class="scripted" data-do="deleteSelected">Delete</button>)");
+  auto kept = hiddenField("sort", paging.sort);
+  if (paging.descending) kept += hiddenField("order", "desc");
+  if (!context.at.empty()) kept += hiddenField("at", context.at);
+  auto changes =
+      html(R"(<button type="button" class="scripted" data-do="moveSelected">Move</button>)"
+           R"(<button type="button" class="scripted" data-do="deleteSelected">Delete</button>)");
   return html(kSelectionAndFilter, archiveUrl(context.path, context.at),
-              offersChanges(context) ? remove : Html(), urlOf(context.path, true), kept,
+              offersChanges(context) ? changes : Html(), urlOf(context.path, true), kept,
               paging.filter);
 }
 
@@ -142,8 +140,11 @@ std::string listingRow(const Context& context, const Entry& entry) {
                     R"(aria-label="Versions of {}">{}</a>)",
                     urlOf(path, false), entry.name, icon("clock"));
   }
+  if (entry.kind == Kind::DIRECTORY && context.administers && offersChanges(context))
+    actions += settingsLink(path);
   if (offersChanges(context)) {
     actions += actionButton("rename", "rename", "Rename", entry.name);
+    actions += actionButton("move", "move", "Move", entry.name);
     actions += actionButton("delete", "delete", "Delete", entry.name);
   } else if (context.writable) {
     actions += restoreForm(path, context.at, entry.name, entry.kind);
@@ -163,6 +164,9 @@ std::string listingHead(const Context& context, const ListingPage& page) {
   out += pastBanner(context);
   auto tools =
       offersChanges(context) ? html(kChanges, here, icon("upload"), icon("folder")) : Html();
+  tools +=
+      html(R"(<a class="button" id="find" href="{}{}find">{}Find</a>)",
+           urlOf(context.path, true, context.at), context.at.empty() ? "?" : "&", icon("find"));
   tools += html(R"(<a class="button" id="archive" href="{}">{}Download all</a>)",
                 archiveUrl(context.path, context.at), icon("download"));
   if (context.seesHistory)

@@ -37,6 +37,8 @@ inline constexpr const char* kContentSecurityPolicy =
     "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; "
     "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
+enum class Login { UNKNOWN, VISITOR, TOKEN, COOKIE };  // how a request has named its user
+
 struct Context {
   std::string user;        // who is logged in; empty: nobody
   std::string path = "/";  // what the page is about, from the user's root
@@ -47,6 +49,9 @@ struct Context {
   std::string snapName = {};     // of a listing whose path leads through .snap/NAME
   std::string presentPath = {};  // that path without these two
   size_t foldersOutside = 0;     // so many, from the root on, are not in the snapshot `at`
+  Login login = Login::UNKNOWN;
+  std::string userName = {};  // shown instead of `user`
+  bool administers = false;
 };
 
 struct Fill {

@@ -2,15 +2,35 @@
 
 #include "tools/gateway/page/escape.h"
 #include "tools/gateway/page/pager.h"
+#include "tools/gateway/page/search.h"
 #include "tools/gateway/page/traffic.h"
 
+#include <fnmatch.h>
 #include <gtest/gtest.h>
+
+#include <random>
 
 namespace dfs::page {
 namespace {
 
 bool has(const std::string& text, const char* part) {
   return text.find(part) != std::string::npos;
+}
+
+TEST(Page, NamePatternsMatchLikeFnmatch) {
+  std::mt19937 random(1);
+  auto word = [&random]() {
+    std::string text(random() % 7, ' ');
+    for (auto& c : text) c = "aAb.*"[random() % 5];
+    return text;
+  };
+  for (int i = 0; i < 5000; ++i) {
+    auto text = word(), name = word();
+    auto glob = has(text, "*") ? text : "*" + text + "*";
+    ASSERT_EQ(NamePattern(text).matches(name),
+              fnmatch(glob.c_str(), name.c_str(), FNM_CASEFOLD) == 0)
+        << text << " " << name;
+  }
 }
 
 TEST(Page, UrlsAreExactAndTextIsReadable) {

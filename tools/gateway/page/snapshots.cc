@@ -51,6 +51,8 @@ std::string snapshots(const Context& directory, const std::vector<Snapshot>& new
   for (auto& snapshot : newestFirst) rows += snapshotRow(directory, snapshot);
   auto view = rows.empty() ? html(R"(<p class="card empty">This folder has no snapshots.</p>)")
                            : html(kSnapshotTable, rows);
+  if (directory.administers)
+    view += html(R"(<p><a href="{}?settings">Schedules</a></p>)", urlOf(directory.path, true));
   auto tools = html(R"(<div class="tools scripted"><button class="primary" )"
                     R"(data-do="createSnapshot">{}New snapshot</button></div>)",
                     icon("snapshot"));

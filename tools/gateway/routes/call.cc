@@ -3,6 +3,7 @@
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/version_reader.h"
 #include "fuse-client/vfs/past.h"
+#include "tools/gateway/state/browser_logins.h"
 
 #include <algorithm>
 
@@ -32,7 +33,13 @@ bool Call::lists(const Attr& directory, const std::string& name) const {
 }
 
 page::Context Call::pageContext() const {
-  return {identity.user, pathOf(target.names), at, !identity.readOnly, identity.history};
+  page::Context context{identity.user, pathOf(target.names), at, !identity.readOnly,
+                        identity.history};
+  context.userName = userName;
+  context.login = isLoginSecret(secret) ? page::Login::COOKIE : page::Login::TOKEN;
+  if (secret.empty()) context.login = page::Login::VISITOR;
+  context.administers = identity.admin;
+  return context;
 }
 
 Attr Call::told(Attr attr) const {
@@ -44,7 +51,7 @@ bool Call::isPast(const Spot& spot) const {
   return tree.isPast(spot.inode ? **spot.inode : *spot.directory);
 }
 
-Task<std::string> Call::readBody(size_t bytesMax) {
+Task<std::string> readSmallBody(Services& services, Request& request, size_t bytesMax) {
   Share share(services.buffers.inSmall, kj::min(request.length.value_or(bytesMax), bytesMax) + 1);
   auto buffer = kj::heapArray<kj::byte>(share.bytes);
   size_t size = 0;
@@ -53,8 +60,45 @@ Task<std::string> Call::readBody(size_t bytesMax) {
       refuse(413, "this body may have " + std::to_string(bytesMax >> 10) + " KiB at most");
     bytes = co_await request.body->read(buffer.slice(size, buffer.size()));
   }
-  co_await confirmLogin();
   co_return std::string(buffer.asChars().begin(), size);
+}
+
+Task<std::string> Call::readBody(size_t bytesMax) {
+  auto body = co_await readSmallBody(services, request, bytesMax);
+  co_await confirmLogin();
+  co_return body;
+}
+
+Task<Form> Call::readForm(const char* knownFields) {
+  auto body = co_await readBody(kFormBytesMax);
+  co_return Form(std::string(queryOf(request.url)) + "&" + body, knownFields);
+}
+
+Caller Call::administrator() const {
+  if (!identity.admin) {
+    refuse(secret.empty() ? 401 : 403,
+           "this needs an administrator's token, from `dfs token create USER --admin`");
+  }
+  return rootOnBehalfOf(identity.caller.uid);
+}
+
+Task<HeldInode> Call::administeredDirectory() {
+  Tree asRoot(tree.host(), administrator());
+  if (!at.empty()) refuse(409, "this request needs a directory in its present state");
+  asRoot.hideHistory();
+  auto directory = co_await must(asRoot.find("/"));
+  for (auto& name : inCluster(target.names)) {
+    auto spot = co_await must(asRoot.spotIn(directory, name));
+    if (!spot.inode || isPast(spot)) refuse(Errno::NO_ENT);
+    if (!spot.inode->isDirectory())
+      refuse(409, "this request needs a directory, and a path without symbolic links");
+    directory = *spot.inode;
+  }
+  co_return directory;
+}
+
+Response Call::changed(std::string pageUrl) const {
+  return wantsHtml(request) ? redirect(303, kj::mv(pageUrl)) : Response(204);
 }
 
 Task<void> Call::confirmLogin() {

@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: the gateway, until the response's stream has ended. Errors: refusals.
 
 #include "tools/gateway/http/conditions.h"
+#include "tools/gateway/http/form.h"
 #include "tools/gateway/http/media_types.h"
 #include "tools/gateway/http/message.h"
 #include "tools/gateway/page/page.h"
@@ -11,6 +12,7 @@
 #include "tools/gateway/state/dav_locks.h"
 #include "tools/gateway/state/logins.h"
 #include "tools/gateway/state/turn.h"
+#include "tools/gateway/state/user_names.h"
 
 namespace dfs::gateway {
 
@@ -18,8 +20,11 @@ struct Services {
   // What all requests share.
   State& state;
   Logins& logins;
+  UserNames& userNames;
   DavLocks& locks;
   Buffers& buffers;
+  FairShare& connections;  // both by uid
+  FairShare& searches;
   const MediaTypes& types;
   uint64_t patienceMs;
   uint64_t uploadLifeSec;
@@ -32,9 +37,10 @@ struct Call {
   Request& request;
   Target target;
   Identity identity;
-  std::string secret;  // of its token; empty: it is anonymous
+  std::string secret;  // of its token or login; empty: it is anonymous
   Tree tree;           // the identity's subtree
   std::string at;      // ?at= as a name in .snap; empty: the present
+  std::string userName = {};  // for pages, if the identity has only ids
 
   std::string_view field(std::string_view name) const { return request.fields[name]; }
   bool asks(const char* key) const { return target.query.contains(key); }
@@ -53,9 +59,15 @@ struct Call {
     return {services.buffers, tree.host().env().clock};
   }
   Task<std::string> readBody(size_t bytesMax);  // 413; ends with confirmLogin()
+  Task<Form> readForm(const char* knownFields);  // likewise; from the query and the body
   Task<void> confirmLogin();
   // For after a wait whose length the client chooses. 401: the token or its account is gone. 403:
   // the account has lost a group.
+
+  Caller administrator() const;  // root, on behalf of this user. 403 for other tokens
+  Task<HeldInode> administeredDirectory();
+  // The target, even if the user may not enter it; for its settings only. It follows no link.
+  Response changed(std::string pageUrl) const;  // 204, or for a form without scripts 303
 
   kj::Promise<HeldInode> find();                        // the target, to be read
   Task<HeldInode> readableDirectory();           // the same, if the user may list it
@@ -72,6 +84,8 @@ struct SnapPath {
   Names present;  // DIR/REST
 };
 std::optional<SnapPath> parseSnapPath(Names names);
+
+Task<std::string> readSmallBody(Services& services, Request& request, size_t bytesMax);  // 413
 
 bool isProbe(std::string_view name);  // healthz, readyz, metrics
 bool wantsHtml(const Request& request);

@@ -38,7 +38,10 @@ Response headOf(unsigned status, const Validators& current, const std::string& n
   response.add("ETag", current.etag);
   response.add("Last-Modified", httpDate(current.modified));
   response.add("Accept-Ranges", "bytes");
-  response.add("Content-Security-Policy", "sandbox");
+  // A browser's player fetches the file again, and sends the login cookie only from this origin.
+  bool isPlayed =
+      (type.starts_with("audio/") || type.starts_with("video/")) && !mayRunScripts(type);
+  response.add("Content-Security-Policy", isPlayed ? "sandbox allow-same-origin" : "sandbox");
   std::string how = mayRunScripts(type) ? "attachment" : "inline";
   response.add("Content-Disposition", how + "; filename*=UTF-8''" + page::escapeUrl(name));
   return response;

@@ -19,7 +19,8 @@ constexpr size_t kPastEntriesMax = 5000;
 class PastList {
   // In the form that the request accepts.
  public:
-  explicit PastList(const Call& call) : call_(call), html_(wantsHtml(call.request)) {}
+  PastList(const Call& call, NamesByUid users)
+      : call_(call), html_(wantsHtml(call.request)), users_(kj::mv(users)) {}
 
   void add(const Names& names, const PastEntry& entry) {
     if (!html_) {
@@ -31,9 +32,9 @@ class PastList {
     if (entry.ending == schema::Ending::NONE) return;
     row.at = exactTime(entry.at);
     row.until = entry.until.sec;
-    // To ask the machine's user database might stop the loop.
     auto& self = call_.identity;
-    row.by = entry.by == self.caller.uid ? self.user : "uid " + std::to_string(entry.by);
+    row.by =
+        entry.by == self.caller.uid && self.isNamed() ? self.user : nameOrUid(users_, entry.by);
   }
 
   Response asVersions(bool more) const {
@@ -53,9 +54,16 @@ class PastList {
 
   const Call& call_;
   const bool html_;
+  const NamesByUid users_;
   std::string json_;
   std::vector<page::PastEntry> rows_;
 };
+
+Task<NamesByUid> namesForPage(Call& call, std::set<uint32_t> uids) {
+  // Visitors do not learn the names of accounts.
+  if (!wantsHtml(call.request) || call.secret.empty()) uids.clear();
+  return call.services.userNames.of(kj::mv(uids));
+}
 
 class RestoreObserver final : public TreeFailures {
  public:
@@ -109,7 +117,10 @@ Task<Response> getVersions(Call& call) {
   auto versions = co_await must(versionsOf(call.tree, pathOf(call.target.names)));
   bool more = versions.size() > kPastEntriesMax;
   if (more) versions.resize(kPastEntriesMax);
-  PastList list(call);
+  std::set<uint32_t> uids;
+  for (auto& version : versions) uids.insert(version.by);
+  auto users = co_await namesForPage(call, kj::mv(uids));
+  PastList list(call, kj::mv(users));
   for (auto& version : versions) list.add(call.target.names, version);
   co_return list.asVersions(more);
 }
@@ -117,7 +128,10 @@ Task<Response> getVersions(Call& call) {
 Task<Response> getDeleted(Call& call) {
   auto& names = call.target.names;
   auto trash = co_await must(trashOf(call.tree, pathOf(names), false, kPastEntriesMax));
-  PastList list(call);
+  std::set<uint32_t> uids;
+  for (auto& item : trash.items) uids.insert(item.entry.by);
+  auto users = co_await namesForPage(call, kj::mv(uids));
+  PastList list(call, kj::mv(users));
   for (auto& item : trash.items) {
     if (!item.path.empty()) list.add(joined(names, {item.path.substr(1)}), item.entry);
   }

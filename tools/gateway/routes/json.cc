@@ -35,6 +35,10 @@ Json described(const Names& names, const Attr& attr, const std::string& at) {
           {"etag", validatorsOf(attr).etag}};
 }
 
+Json jsonFill(page::Fill fill) {
+  return {{"used", fill.used}, {"limit", fill.limit == 0 ? Json() : Json(fill.limit)}};
+}
+
 Json only(const Json& object, std::initializer_list<const char*> keys) {
   auto kept = Json::object();
   for (auto key : keys) {
@@ -120,16 +124,66 @@ std::string jsonSnapshots(const Names& directory, const std::vector<page::Snapsh
 }
 
 std::string jsonQuotas(const Names& directory, const std::vector<page::Quota>& quotas, bool more) {
-  auto fill = [](page::Fill of) {
-    return Json{{"used", of.used}, {"limit", of.limit == 0 ? Json() : Json(of.limit)}};
-  };
   std::string entries;
   for (auto& [path, usage] : quotas) {
     entries += entries.empty() ? "\n" : ",\n";
-    entries +=
-        dumped(Json{{"path", path}, {"bytes", fill(usage.bytes)}, {"inodes", fill(usage.inodes)}});
+    entries += dumped(
+        Json{{"path", path}, {"bytes", jsonFill(usage.bytes)}, {"inodes", jsonFill(usage.inodes)}});
   }
   return jsonHead(directory) + entries + (more ? kJsonFootOfPart : kJsonFoot);
+}
+
+std::string jsonSettings(const Names& directory, const page::FolderSettings& settings) {
+  auto schedules = Json::array();
+  for (auto& one : settings.schedules)
+    schedules.push_back({{"everySec", one.everySec}, {"keep", one.keep}, {"paused", one.paused}});
+  Json json{{"schema", 1},
+            {"path", pathOf(directory)},
+            {"bytes", jsonFill(settings.usage.bytes)},
+            {"inodes", jsonFill(settings.usage.inodes)},
+            {"schedules", schedules}};
+  json["each"] = {{"bytes", settings.eachBytes == 0 ? Json() : Json(settings.eachBytes)},
+                  {"inodes", settings.eachInodes == 0 ? Json() : Json(settings.eachInodes)}};
+  return dumped(kj::mv(json)) + "\n";
+}
+
+std::string jsonTokens(const std::vector<page::TokenRow>& tokens) {
+  auto all = Json::array();
+  for (auto& one : tokens) {
+    all.push_back({{"id", one.id},
+                   {"label", one.label},
+                   {"path", one.path},
+                   {"readOnly", !one.write},
+                   {"history", one.history},
+                   {"admin", one.admin},
+                   {"created", isoTime(one.created)},
+                   {"expires", one.expires == 0 ? Json() : Json(isoTime(one.expires))},
+                   {"current", one.current}});
+  }
+  return dumped(Json{{"schema", 1}, {"tokens", all}}) + "\n";
+}
+
+std::string jsonCreatedToken(const std::string& id, const std::string& secret) {
+  return dumped(Json{{"schema", 1}, {"id", id}, {"token", secret}}) + "\n";
+}
+
+std::string jsonLimits(const page::LimitsView& view, const UserNamer& nameOfUser) {
+  auto rate = [](uint64_t perSec) { return perSec == 0 ? Json() : Json(perSec); };
+  auto limits = Json::array(), older = Json::array();
+  for (auto& entry : view.entries) {
+    auto& limit = entry.limit;
+    bool ofUser = limit.machine.empty();
+    limits.push_back({{"uid", ofUser ? Json(limit.uid) : Json()},
+                      {"user", ofUser ? Json(nameOfUser(limit.uid)) : Json()},
+                      {"machine", ofUser ? Json() : Json(limit.machine)},
+                      {"operationsPerSec", rate(limit.perSec.operations)},
+                      {"bytesReadPerSec", rate(limit.perSec.bytesRead)},
+                      {"bytesWrittenPerSec", rate(limit.perSec.bytesWritten)},
+                      {"expires", limit.untilSec == 0 ? Json() : Json(isoTime(limit.untilSec))}});
+  }
+  for (auto& one : view.olderClients)
+    older.push_back({{"machine", one.machine}, {"mount", one.what}});
+  return dumped(Json{{"schema", 1}, {"limits", limits}, {"olderClients", older}}) + "\n";
 }
 
 std::string jsonTraffic(const std::vector<page::TrafficSample>& samples) {

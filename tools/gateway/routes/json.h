@@ -5,6 +5,9 @@
 
 #include "fuse-client/vfs/past.h"
 #include "tools/gateway/http/target.h"
+#include "tools/gateway/page/account.h"
+#include "tools/gateway/page/load.h"
+#include "tools/gateway/page/settings.h"
 #include "tools/gateway/page/traffic.h"
 
 namespace dfs::gateway {
@@ -18,6 +21,10 @@ inline constexpr const char* kJsonFootOfPart = "\n],\"more\":true}\n";
 
 std::string jsonSnapshots(const Names& directory, const std::vector<page::Snapshot>& snapshots);
 std::string jsonQuotas(const Names& directory, const std::vector<page::Quota>& quotas, bool more);
+std::string jsonSettings(const Names& directory, const page::FolderSettings& settings);
+std::string jsonTokens(const std::vector<page::TokenRow>& tokens);
+std::string jsonCreatedToken(const std::string& id, const std::string& secret);
+std::string jsonLimits(const page::LimitsView& view, const UserNamer& nameOfUser);
 std::string jsonTraffic(const std::vector<page::TrafficSample>& samples);
 
 std::string jsonError(unsigned status, const std::string& sentence);

@@ -11,8 +11,11 @@ namespace dfs::gateway {
 
 Task<Response> getQuotas(Call& call) {
   constexpr size_t kQuotasShown = 1000;
-  auto directory = co_await call.presentDirectory();
-  auto found = co_await call.tree.vfs().quotas().list(directory->ino, call.tree.caller());
+  bool seesAll = call.identity.admin;
+  auto caller = seesAll ? call.administrator() : call.tree.caller();
+  auto lookup = seesAll ? call.administeredDirectory() : call.presentDirectory();
+  auto directory = co_await kj::mv(lookup);
+  auto found = co_await call.tree.vfs().quotas().list(directory->ino, caller);
   if (found.err() == Errno::NOT_SUP) found = std::vector<DirectoryUsage>();
   std::vector<page::Quota> quotas;
   for (auto& one : must(kj::mv(found)))

@@ -45,4 +45,13 @@ Task<Response> createSnapshot(Call& call);
 Task<Response> removeSnapshot(Call& call);
 Task<Response> getQuotas(Call& call);
 
+// settings.cc
+Task<Response> getSettings(Call& call);
+Task<Response> postQuota(Call& call);
+Task<Response> postSchedule(Call& call);
+
+// find.cc, tokens.cc
+Task<Response> findByName(Call& call);
+Task<Response> routeTokens(Call& call);  // any method, also for an identity that may only read
+
 }  // namespace dfs::gateway

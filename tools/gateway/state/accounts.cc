@@ -34,6 +34,14 @@ Account lookUpAccount(const std::string& name) {
   return {Caller{entry.pw_uid, entry.pw_gid, {groups.begin(), groups.begin() + count}}};
 }
 
+std::string lookUpUserName(uint32_t uid) {
+  std::vector<char> buffer(kPasswdEntryBytesMax);
+  passwd entry{};
+  passwd* found = nullptr;
+  getpwuid_r(uid, &entry, buffer.data(), buffer.size(), &found);
+  return found == nullptr ? "" : entry.pw_name;
+}
+
 std::optional<bool> isInPasswdFile(const std::string& name, uint32_t uid) {
   FILE* file = fopen(kPasswdFile, "re");
   if (file == nullptr) return {};

@@ -15,6 +15,7 @@ struct Account {
   bool failed = false;           // the database gave no answer
 };
 Account lookUpAccount(const std::string& name);
+std::string lookUpUserName(uint32_t uid);  // empty: unknown
 
 std::optional<bool> isInPasswdFile(const std::string& name, uint32_t uid);
 // None: /etc/passwd is unreadable, or lacks even root. Unlike a directory's, its "no" is certain:

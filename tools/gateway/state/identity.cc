@@ -56,14 +56,17 @@ Task<Tree> treeOf(TreeHost& host, const Identity& identity) {
   co_return tree;
 }
 
-Query valuesOf(const Identity& identity) {
+Query valuesOf(const Identity& identity, bool hasParent) {
   auto& caller = identity.caller;
   auto ids = std::to_string(caller.uid) + ":" + std::to_string(caller.gid);
   for (auto gid : caller.groups) {
     if (gid != caller.gid) ids += "," + std::to_string(gid);
   }
   // A gateway that knows only version 1 would show the history, so it must refuse such a token.
-  return {{"v", identity.history ? "1" : "2"},
+  // One without version 3 would accept a token whose parent is revoked.
+  const char* version = hasParent ? "3" : identity.history ? "1" : "2";
+  return {{"v", version},
+          {"admin", identity.admin ? "yes" : "no"},
           {"history", identity.history ? "yes" : "no"},
           {"user", identity.user},
           {"ids", ids},
@@ -73,10 +76,14 @@ Query valuesOf(const Identity& identity) {
 
 std::optional<Identity> identityIn(Query values) {
   auto caller = parseIds(values["ids"]);
-  bool known = values["v"] == "1" || values["v"] == "2";
+  bool known = values["v"] == "1" || values["v"] == "2" || values["v"] == "3";
   if (!known || !caller || caller->uid == 0 || values["path"].empty()) return {};
-  return Identity{values["user"], *caller, split(values["path"], '/'), values["may"] != "write",
-                  values["v"] == "1" || values["history"] == "yes"};
+  return Identity{values["user"],
+                  *caller,
+                  split(values["path"], '/'),
+                  values["may"] != "write",
+                  values["v"] == "1" || values["history"] == "yes",
+                  values["admin"] == "yes"};
 }
 
 }  // namespace dfs::gateway

@@ -16,6 +16,7 @@ struct Identity {
   Names subtree = {};  // what it sees as "/"
   bool readOnly = false;
   bool history = true;  // it may see and restore old versions and deleted files
+  bool admin = false;  // it sees the load and, unless read-only, edits quotas, schedules and limits
 
   bool isNamed() const { return user.find(':') == user.npos; }
 };
@@ -28,7 +29,7 @@ Task<Tree> treeOf(TreeHost& host, const Identity& identity);
 // Refuses a symbolic link on the way to the subtree (403): whoever put it there would choose what
 // the identity sees.
 
-Query valuesOf(const Identity& identity);
+Query valuesOf(const Identity& identity, bool hasParent);  // of its token
 std::optional<Identity> identityIn(Query values);  // nothing: damaged, or of a later version
 
 }  // namespace dfs::gateway

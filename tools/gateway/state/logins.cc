@@ -1,6 +1,7 @@
 #include "tools/gateway/state/logins.h"
 
 #include "tools/gateway/state/accounts.h"
+#include "tools/gateway/state/browser_logins.h"
 
 namespace dfs::gateway {
 namespace {
@@ -38,10 +39,9 @@ Task<Identity> Logins::identify(std::string secret) {
     auto account = co_await accounts_.find("", *anonymous_, kAccountStaleMs);
     co_return withAccount(*anonymous_, account);
   }
-  auto token = co_await findToken(state_, kj::mv(secret));
-  if (!token) refuse(401, "this token is unknown, revoked or expired; ask for a new one");
-  if (!token->identity.isNamed()) co_return kj::mv(token->identity);
-  co_return co_await follow(kj::mv(*token));
+  auto token = co_await tokenBehind(state_, kj::mv(secret));
+  if (!token.identity.isNamed()) co_return kj::mv(token.identity);
+  co_return co_await follow(kj::mv(token));
 }
 
 Task<Identity> Logins::follow(Token token) {
@@ -51,13 +51,13 @@ Task<Identity> Logins::follow(Token token) {
   bool follows =
       isFromHere(token) || (hasSiteAccounts_ && (exists || isSiteAccount(token.identity)));
   if (!follows) co_return kj::mv(token.identity);
-  auto deleted = co_await state_.read(Shelf::ACCOUNTS, token.hash);
+  auto deleted = co_await state_.read(Shelf::ACCOUNTS, token.origin());
   if (deleted) refuseLostAccount(token.identity);
   co_return withAccount(kj::mv(token.identity), account);
 }
 
 Task<std::optional<AccountState>> Logins::inspect(Token token, uint64_t ageMsMax) {
-  auto account = co_await accounts_.find(token.hash, token.identity, ageMsMax);
+  auto account = co_await accounts_.find(token.origin(), token.identity, ageMsMax);
   bool knowsIt = isFromHere(token) || (account && account->caller);
   if (!hasSiteAccounts_ && knowsIt && isSiteAccount(token.identity)) {
     hasSiteAccounts_ = true;
@@ -65,7 +65,7 @@ Task<std::optional<AccountState>> Logins::inspect(Token token, uint64_t ageMsMax
   }
   // useradd gives the next user of that name the same uid, more often than not.
   if (isFromHere(token) && token.inPasswdFile && account && account->leftPasswdFile)
-    co_await record(token.hash);
+    co_await record(token.origin());
   co_return account;
 }
 
@@ -78,6 +78,11 @@ Task<void> Logins::survey() {
     if (recorded) hasSiteAccounts_ = true;
   }
   auto tokens = co_await listTokens(state_);
+  std::erase_if(tokens, [](auto& token) { return !token.ancestors.empty(); });
+  tokenUsers_.clear();
+  for (auto& token : tokens) {
+    if (token.identity.isNamed()) tokenUsers_[token.identity.caller.uid] = token.identity.user;
+  }
   for (auto& token : tokens) {
     bool mayEnd = isFromHere(token) && token.inPasswdFile;
     bool mayProve = !hasSiteAccounts_ && isSiteAccount(token.identity);

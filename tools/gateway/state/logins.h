@@ -21,6 +21,10 @@ class Logins {
   Task<void> survey();
   // Looks at the tokens that nobody presents. To be called every few seconds.
 
+  bool hasSiteAccounts() const { return hasSiteAccounts_; }
+  const std::map<uint32_t, std::string>& tokenUsers() const { return tokenUsers_; }
+  // By uid, the name in its newest token at the last survey.
+
  private:
   Task<Identity> follow(Token token);
   Task<std::optional<AccountState>> inspect(Token token, uint64_t ageMsMax);
@@ -32,6 +36,7 @@ class Logins {
   const std::optional<Identity> anonymous_;
   const std::string database_;
   AccountCache accounts_;
+  std::map<uint32_t, std::string> tokenUsers_;
   bool hasSiteAccounts_ = false;  // never becomes false again
   bool surveyed_ = false;
 };

@@ -7,8 +7,13 @@ namespace dfs::gateway {
 namespace {
 
 const char* shelfName(Shelf which) {
-  static constexpr const char* kNames[] = {"tokens", "locks", "uploads", "turns", "accounts"};
+  static constexpr const char* kNames[] = {"tokens", "locks",    "uploads",
+                                           "turns",  "accounts", "logins"};
   return kNames[static_cast<int>(which)];
+}
+
+bool mayBeMissing(Shelf which) {  // an upgraded cluster lacks it, and may be too full to make it
+  return which == Shelf::ACCOUNTS || which == Shelf::LOGINS;
 }
 
 }  // namespace
@@ -64,7 +69,7 @@ Task<void> State::prepare() {
 }
 
 Task<std::optional<Query>> State::read(Shelf which, std::string name) {
-  if (which == Shelf::ACCOUNTS) {  // an upgraded cluster lacks it, and may be too full to make it
+  if (mayBeMissing(which)) {
     bool exists = co_await has(which);
     if (!exists) co_return std::nullopt;
   }
@@ -77,7 +82,11 @@ Task<std::optional<Query>> State::read(Shelf which, std::string name) {
   }
 }
 
-Task<std::vector<Record>> State::readAll(Shelf which) {
+Task<std::vector<Record>> State::readAll(Shelf which, std::string namePrefix) {
+  if (mayBeMissing(which)) {
+    bool exists = co_await has(which);
+    if (!exists) co_return std::vector<Record>();
+  }
   auto directory = co_await shelf(which);
   DirectoryReader reader(tree_, directory);
   std::vector<Record> records;
@@ -85,27 +94,31 @@ Task<std::vector<Record>> State::readAll(Shelf which) {
     auto entries = co_await must(reader.next());
     if (entries.empty()) co_return records;
     for (auto& entry : entries) {
+      if (!entry.name.starts_with(namePrefix)) continue;
       auto values = co_await read(which, entry.name);
       if (values && !isPartName(entry.name)) records.push_back({entry.name, kj::mv(*values)});
     }
   }
 }
 
-Task<void> State::write(Shelf which, Record record) {
+Task<void> State::write(Shelf which, Record record, uint32_t byUid) {
   auto text = queryText(record.values);
   if (text.size() > kTargetBytesMax)
     refuse(413,
            "a token or a lock has room for 4 KiB; use a shorter path, owner or list of groups");
   auto place = co_await spot(which, record.name);
   auto make = [&](const std::string& name) {
-    return tree_.vfs().symlink(place.directory->ino, name, text, Caller());
+    return tree_.vfs().symlink(place.directory->ino, name, text, rootOnBehalfOf(byUid));
   };
   co_await must(makeInPlace(tree_, place, make));
 }
 
-Task<void> State::erase(Shelf which, std::string name) {
+Task<void> State::erase(Shelf which, std::string name, uint32_t byUid) {
   auto place = co_await spot(which, kj::mv(name));
-  auto err = co_await tree_.remove(place);
+  if (!place.inode) co_return;
+  Tree tree(tree_.host(), rootOnBehalfOf(byUid));
+  tree.deferLimit();
+  auto err = co_await tree.remove(place);
   if (err != Errno::NO_ENT) must(err);
 }
 

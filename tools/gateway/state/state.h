@@ -13,7 +13,13 @@ namespace dfs::gateway {
 
 inline constexpr const char* kStateName = ".dfs";
 
-enum class Shelf { TOKENS, LOCKS, UPLOADS, TURNS, ACCOUNTS };  // TURNS is a file, not a directory
+enum class Shelf { TOKENS, LOCKS, UPLOADS, TURNS, ACCOUNTS, LOGINS };  // TURNS is a file
+
+inline Caller rootOnBehalfOf(uint32_t uid) {  // the audit log names that user
+  Caller root;
+  root.onBehalfOf = uid;
+  return root;
+}
 
 struct Record {
   // Stored as the target of a symbolic link: it appears whole, needs no storage daemon, and is
@@ -34,10 +40,12 @@ class State {
   Task<void> prepare();  // makes all now, for a full disk would not; and has no past kept of it
 
   Task<std::optional<Query>> read(Shelf which, std::string name);
-  Task<std::vector<Record>> readAll(Shelf which);
-  Task<void> write(Shelf which, Record record);     // replaces. 413: longer than 4095 bytes
-  Task<void> erase(Shelf which, std::string name);  // of anything; it need not be there
-  Task<void> sync();                                // puts these changes on disk
+  Task<std::vector<Record>> readAll(Shelf which, std::string namePrefix = "");
+  // byUid: the user whom the audit log names.
+  Task<void> write(Shelf which, Record record, uint32_t byUid = 0);
+  // Replaces. 413: longer than 4095 bytes.
+  Task<void> erase(Shelf which, std::string name, uint32_t byUid = 0);  // it need not be there
+  Task<void> sync();  // puts these changes on disk
 
  private:
   Task<HeldInode> own(HeldInode parent, std::string name, schema::Kind kind);

@@ -2,12 +2,19 @@
 // Secrets that stand for an identity. The cluster keeps only their SHA-256.
 //
 // Thread: the loop's. Errors: refusals.
-// Invariant: nothing is cached here, so once revokeToken() has resolved no gateway finds the token.
+// Invariants:
+//   1. Nothing is cached here, so once revokeToken() has resolved no gateway finds the token.
+//   2. A token that was created with another, its parent, is valid only while that one is, and has
+//      no directory, right or lifetime beyond it.
 
 #include "tools/gateway/state/identity.h"
 #include "tools/gateway/state/state.h"
 
 namespace dfs::gateway {
+
+inline constexpr size_t kTokenAncestorsMax = 4;
+inline constexpr size_t kTokenDescendantsMax = 100;  // of one from `dfs token create`
+inline constexpr size_t kTokenLabelBytesMax = 64;
 
 struct Token {
   std::string hash;
@@ -17,6 +24,21 @@ struct Token {
   // For a user name: userDatabaseId() of the machine that made it, and where that had the account.
   std::string database;  // empty: unknown
   bool inPasswdFile = false;
+  std::string label;
+  std::vector<std::string> ancestors;  // hashes, from the origin to its parent
+
+  const std::string& origin() const { return ancestors.empty() ? hash : ancestors.front(); }
+  bool descendsFrom(const std::string& other) const;
+  bool hasExpired(int64_t nowSec) const { return expires != 0 && expires <= nowSec; }
+};
+
+struct TokenRequest {
+  // Relative to the parent. What is omitted is inherited.
+  std::string label;
+  Names path;
+  std::optional<bool> write, history;
+  bool admin = false;
+  std::optional<uint64_t> lifeSec;
 };
 
 std::string tokenHash(std::string_view secret);        // its stored name: SHA-256 in lower-case hex
@@ -24,10 +46,18 @@ inline std::string tokenId(const std::string& hash) {  // by which people name o
   return hash.substr(0, 12);
 }
 
-Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec);
+std::string rightsText(const Identity& identity);  // like "write,no-history"
+
+Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec, uint32_t byUid);
 // Returns the secret: "dfs_" and 160 random bits. lifeSec 0: for ever. It reads /etc, blocking.
-Task<std::optional<Token>> findToken(State& state, std::string secret);  // unless it has expired
-Task<std::vector<Token>> listTokens(State& state);                       // oldest first
-Task<void> revokeToken(State& state, std::string hash);
+Task<std::string> deriveToken(State& state, Token parent, TokenRequest wanted, uint64_t patienceMs);
+// Likewise. 403: more than the parent has. 400, 409: a bound above. The path need not exist.
+
+Task<std::optional<Token>> findToken(State& state, std::string hash);  // only a valid one
+Task<std::vector<Token>> listTokens(State& state);
+// Oldest first; with expired ones, but without those that have a revoked ancestor.
+Task<void> revokeToken(State& state, std::string hash, uint32_t byUid);  // and its descendants
+Task<void> removeOrphanedTokens(State& state);
+// Descendants that an interrupted revocation, or one by an older program, has left behind.
 
 }  // namespace dfs::gateway

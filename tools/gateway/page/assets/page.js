@@ -1,5 +1,7 @@
 // What buttons and forms do where scripts run. Browsing, uploading and restoring also work without.
 
+import { askFolder } from './folders.js';
+import { logInFromUrl, revokeToken, submissions } from './forms.js';
 import { request, unless } from './requests.js';
 import { acceptSelection, selectedRows } from './selection.js';
 import { acceptUploads } from './upload.js';
@@ -18,26 +20,41 @@ function encodeRenamed(name, row) {
   });
 }
 
-async function deleteRows(rows) {
-  const what = rows.length === 1 ? nameOf(rows[0]) : `${rows.length} items`;
-  const undo = document.querySelector('#travel') ? 'What is kept can be restored under "Deleted files".' : 'You cannot undo this here.';
-  const text = `${rows.some(isFolder) ? 'Folders are deleted with everything in them. ' : ''}${undo}`;
-  if (!await choose(`Delete ${what}?`, text, ['Delete'], 'critical')) return '';
-  let deleted = 0;
+const describe = (rows) => (rows.length === 1 ? nameOf(rows[0]) : `${rows.length} items`);
+
+async function changeRows(rows, doing, done, change) {
+  let changed = 0;
   let problem = '';
   for (const row of rows) {
-    say(`Deleting ${nameOf(row)}…`, '');
+    say(`${doing} ${nameOf(row)}…`, '');
     try {
-      await unless(404, request('DELETE', pathOf(row)));
-      deleted += 1;
+      await change(row);
+      changed += 1;
     } catch (failure) {
       problem ||= `${nameOf(row)}: ${failure.message}`;
       if ([0, 401, 503].includes(failure.status)) break; // the others would fail too
     }
   }
-  if (!problem) return `Deleted ${what}.`;
+  if (!problem) return `${done} ${describe(rows)}.`;
   await refresh().catch(() => {}); // the first failure is the one to report
-  throw new Error(rows.length === 1 ? problem : `Deleted ${deleted} of ${what}. ${problem}`);
+  throw new Error(rows.length === 1 ? problem : `${done} ${changed} of ${describe(rows)}. ${problem}`);
+}
+
+async function deleteRows(rows) {
+  const undo = document.querySelector('#travel') ? 'What is kept can be restored under "Deleted files".' : 'You cannot undo this here.';
+  const text = `${rows.some(isFolder) ? 'Folders are deleted with everything in them. ' : ''}${undo}`;
+  if (!await choose(`Delete ${describe(rows)}?`, text, ['Delete'], 'critical')) return '';
+  return changeRows(rows, 'Deleting', 'Deleted', (row) => unless(404, request('DELETE', pathOf(row))));
+}
+
+// Resolves to false if something is at that path already.
+const moveTo = (row, path) => unless(412, request('MOVE', pathOf(row), { headers: { Destination: location.origin + path, Overwrite: 'F' } }));
+
+async function moveRows(rows) {
+  const folder = await askFolder(`Move ${describe(rows)}`, 'Move here', rows.map(pathOf));
+  return folder && changeRows(rows, 'Moving', 'Moved', async (row) => {
+    if (!await moveTo(row, folder + row.dataset.name)) throw new Error('This name already exists there.');
+  });
 }
 
 // Each resolves to what is said of its success, or to nothing if it has changed nothing.
@@ -56,10 +73,15 @@ const actions = {
   async rename(row) {
     const name = await askName(`Rename ${nameOf(row)}`, 'Rename', nameOf(row));
     if (!name || name === nameOf(row)) return '';
-    const headers = { Destination: location.origin + location.pathname + encodeRenamed(name, row), Overwrite: 'F' };
-    if (!await unless(412, request('MOVE', pathOf(row), { headers }))) throw taken(name);
+    if (!await moveTo(row, location.pathname + encodeRenamed(name, row))) throw taken(name);
     return `Renamed to ${name}.`;
   },
+
+  move: (row) => moveRows([row]),
+
+  moveSelected: () => moveRows(selectedRows()),
+
+  revokeToken,
 
   delete: (row) => deleteRows([row]),
 
@@ -107,6 +129,7 @@ async function perform(action) {
     await refresh();
     say(success);
   } catch (failure) {
+    if (failure.status === 401) location.reload(); // shows the login form
     say(failure.message, 'critical');
   }
 }
@@ -121,6 +144,9 @@ document.addEventListener('submit', (event) => {
   if (form.matches('.restore')) {
     event.preventDefault();
     perform(() => restore(form));
+  } else if (form.dataset.submit) {
+    event.preventDefault();
+    perform(() => submissions[form.dataset.submit](form));
   } else if (form.matches('#travel')) {
     // The field has no zone, and the gateway's may not be the reader's.
     event.preventDefault();
@@ -133,6 +159,7 @@ if (document.querySelector('#listing')) {
   acceptSelection();
   filterWhileTyping(document.querySelector('#filter'));
 }
+document.querySelectorAll('#login[data-typed]').forEach(logInFromUrl);
 if (chooser) acceptUploads(chooser);
 if (document.querySelector('[data-live]')) keepFresh();
 document.documentElement.classList.add('js');

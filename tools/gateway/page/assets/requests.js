@@ -19,6 +19,7 @@ export function request(
     xhr.open(method, location.origin + path);
     xhr.timeout = timeoutMs;
     for (const [name, value] of Object.entries({ Accept: 'text/plain', ...headers })) xhr.setRequestHeader(name, value);
+    xhr.setRequestHeader('X-Requested-With', 'dfs-page'); // a 401 then opens no password dialog
     if (onProgress) xhr.upload.onprogress = (event) => onProgress(event.loaded);
     xhr.onloadend = () => {
       signal?.removeEventListener('abort', abort);

@@ -57,8 +57,10 @@ export async function refresh() {
   const headers = { Accept: 'text/html', 'Cache-Control': 'no-cache' };
   const page = parsePage(await request('GET', location.pathname + location.search, { headers, timeoutMs: PATIENCE_MS }));
   if (mine !== refreshes) return;
-  const view = document.querySelector('#view');
-  const fresh = document.adoptNode(page.querySelector('#view'));
+  for (const view of document.querySelectorAll('#view, [data-refreshed]')) replace(view, document.adoptNode(page.getElementById(view.id)));
+}
+
+function replace(view, fresh) {
   enhance(fresh);
   if (fresh.isEqualNode(view)) return;
   const hadFocus = view.contains(document.activeElement);
@@ -84,15 +86,18 @@ export function filterWhileTyping(form) {
 }
 
 export async function keepFresh() {
-  for (;;) {
+  for (let failed = false; ;) {
     await new Promise((resolve) => setTimeout(resolve, LIVE_MS));
     if (document.hidden || !getSelection().isCollapsed) continue; // somebody may be copying a command
     try {
       await refresh();
-      say('');
+      if (failed) say('');
+      failed = false;
     } catch (failure) {
+      failed = true;
+      if (failure.status === 401) location.reload();
       const health = document.querySelector('#health');
-      Object.assign(health, { className: 'banner critical', textContent: 'No answer: what follows is out of date' });
+      if (health) Object.assign(health, { className: 'banner critical', textContent: 'No answer: what follows is out of date' });
       say(failure.message, 'critical');
     }
   }

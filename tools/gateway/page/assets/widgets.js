@@ -19,7 +19,7 @@ export function say(text, tone = 'ok') {
 // Resolves to the choice that was pressed, or '' for none. The first one is the default.
 export function choose(title, content, choices, tone = '') {
   const buttons = choices.map((value, i) => element('button', { value, className: i ? '' : `primary ${tone}` }, value));
-  const cancel = element('button', { value: '', formNoValidate: true, autofocus: tone === 'critical' }, 'Cancel');
+  const cancel = element('button', { value: '', formNoValidate: true, autofocus: tone === 'critical' }, choices.length ? 'Cancel' : 'Close');
   const form = element('form', { method: 'dialog' }, element('h2', {}, title), content,
     element('div', { className: 'tools' }, ...buttons, cancel));
   const dialog = element('dialog', { className: 'card', ariaLabel: title }, form);

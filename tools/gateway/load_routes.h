@@ -1,0 +1,15 @@
+#pragma once
+// /.dfs/load and /.dfs/limits, for administrators' tokens.
+//
+// Thread: the loop's. The arguments outlive the promise. Errors: refusals.
+// REQUIRES: a POST is not from an identity that may only read.
+
+#include "tools/gateway/cluster_watch.h"
+#include "tools/gateway/routes/call.h"
+
+namespace dfs::gateway {
+
+bool isLoadRoute(const Names& names);
+Task<Response> answerLoadRoute(Call& call, ClusterWatch& cluster);
+
+}  // namespace dfs::gateway

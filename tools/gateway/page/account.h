@@ -1,0 +1,25 @@
+#pragma once
+// The login form, and the pages of a user's tokens.
+//
+// Thread: any; values only.
+
+#include "tools/gateway/page/page.h"
+
+namespace dfs::page {
+
+std::string login(const std::string& nextUrl, const std::string& problem, bool urlIsTyped = false);
+// problem: may be empty. urlIsTyped: no other site has led here, so a password in the URL is used.
+
+struct TokenRow {
+  std::string id, label;
+  std::string path;  // from the user's root
+  bool write = false, history = false, admin = false;
+  int64_t created = 0, expires = 0;  // 0: never
+  bool expired = false;
+  bool current = false;  // the request was made with it
+};
+
+std::string tokens(const Context& context, const std::vector<TokenRow>& all);
+std::string createdToken(const Context& context, const std::string& secret);
+
+}  // namespace dfs::page
