@@ -35,6 +35,17 @@ TEST(LoadText, NamesOlderClientsAndEscapesProgramNames) {
   EXPECT_EQ(text.find('\x1b'), std::string::npos);
 }
 
+TEST(LoadText, ShowsLimitsAndWhoIgnoresThem) {
+  auto load = busyLab();
+  load.limits = {{1, "", 500, 0, 0}, {{}, "node2", 0, 0, 1 << 20}};
+  load.clients[0].obeysLimits = false;
+  auto view = viewOfLoad(load, LoadGrouping::PROGRAM, {});
+  auto text = loadText(view, labUser, 10);
+  EXPECT_NE(text.find("500 ops/s; machine: write 1.0 MiB/s"), std::string::npos);
+  EXPECT_NE(text.find("node1:/home is too old to obey limits"), std::string::npos);
+  EXPECT_EQ(view.rows.back().userLimit, LoadCounts());
+}
+
 TEST(LoadText, ShowsAUserNothingOfOthers) {
   for (auto grouping : {LoadGrouping::PROGRAM, LoadGrouping::USER, LoadGrouping::MACHINE}) {
     auto view = viewOfLoad(busyLab(), grouping, 2);
