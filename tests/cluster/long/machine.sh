@@ -5,7 +5,9 @@
 #
 # DIRECTORY/etc    its /etc; what is missing to boot comes from here
 # DIRECTORY/usr    lies over this machine's /usr, which it has besides
-# DIRECTORY/disk   an image with a file system, mounted at /data: the only thing that stays when it goes off
+# DIRECTORY/disk   an image with a file system, mounted at /data: only images stay when it goes off
+# DIRECTORY/disk-* further images, if any: /dev/vdb and so on
+# MODULES names further kernel modules, and CPUS the number of processors (2).
 # /etc/boot-test is run as root once the machine is up. What it prints is printed here. Everything is some ten times slower than here.
 set -euo pipefail
 d=$(realpath "$1")
@@ -31,7 +33,7 @@ first=$d/first
 rm -rf "$first"
 mkdir -p "$first"/{bin,dev,proc,sys,modules,machine,usr,over,etc}
 cp "$(command -v busybox)" "$first/bin/"
-for module in virtio_pci virtio_blk 9p 9pnet_virtio overlay ext4 crc32c_generic fuse autofs4; do
+for module in virtio_pci virtio_blk 9p 9pnet_virtio overlay ext4 crc32c_generic fuse autofs4 ${MODULES:-}; do
   modprobe -d "$kernel" -S "$version" --show-depends "$module" | awk '$1 == "insmod" {print $2}'
 done | awk '!seen[$0]++' | while read -r file; do
   case $file in *.xz) xz -dc "$file" ;; *) cat "$file" ;; esac > "$first/modules/$(basename "$file" .xz)"
@@ -85,11 +87,15 @@ T
 chmod +x "$first/init"
 (cd "$first" && find . | busybox cpio -o -H newc 2> /dev/null | gzip -1) > "$d/first.gz"
 
+drives=()
+for image in "$d/disk" "$d"/disk-*; do
+  if [ -e "$image" ]; then drives+=(-drive "file=$image,format=raw,if=virtio"); fi
+done
 # Not KVM unless asked (ACCEL=kvm): inside a virtual machine /dev/kvm may be there, and its guests never start.
 accel=${ACCEL:-tcg,thread=multi}
-timeout "$seconds" qemu-system-x86_64 -accel "$accel" -cpu max -smp 2 -m 3072 -display none -serial stdio -monitor none \
+timeout "$seconds" qemu-system-x86_64 -accel "$accel" -cpu max -smp "${CPUS:-2}" -m 3072 -display none -serial stdio -monitor none \
   -no-reboot -nic none -kernel "$kernel/boot/vmlinuz-$version" -initrd "$d/first.gz" \
   -append "console=ttyS0 quiet panic=-1 no_timer_check mitigations=off systemd.show_status=0" \
-  -drive "file=$d/disk,format=raw,if=virtio" \
+  "${drives[@]}" \
   -virtfs local,path=/usr,mount_tag=usr,security_model=none,readonly=on,multidevs=remap \
   -virtfs "local,path=$d/usr,mount_tag=over,security_model=none,readonly=on,multidevs=remap" < /dev/null
