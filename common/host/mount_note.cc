@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <kj/exception.h>
 #include <kj/io.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -47,6 +48,14 @@ bool isTrusted(const std::string& directory, uint32_t uid = geteuid()) {
 kj::AutoCloseFd openNote(const std::string& path, int mode) {
   // Root opens those of other users too: follow no link, wait for no FIFO.
   return kj::AutoCloseFd(open(path.c_str(), mode | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+}
+
+kj::AutoCloseFd lockNotes(const std::string& directory) {
+  // A new mount may get the number of one whose process is still ending. Not the directory itself, which any user could lock.
+  auto path = directory + "/.lock";
+  kj::AutoCloseFd lock(open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
+  while (flock(lock, LOCK_EX) != 0 && errno == EINTR) continue;
+  return lock;
 }
 
 nlohmann::json readNote(int file) {
@@ -111,6 +120,7 @@ void writeMountNote(const MountNote& note) {
   json["top"] = note.top;
   if (note.supervisor != 0) json["supervisor"] = note.supervisor;
   json[kUnconfirmed] = true;
+  auto lock = lockNotes(directory);
   auto written = kj::runCatchingExceptions(
       [&]() { replaceFile(fileOf(directory, note.device), dumped(json) + "\n"); });
   (void)written;  // best effort
@@ -164,6 +174,8 @@ bool OpenMountNote::awaitsConfirmation() const {
 }
 
 void removeMountNote(uint64_t device, int32_t pid) {
+  if (!isTrusted(ownDirectory())) return;
+  auto lock = lockNotes(ownDirectory());
   auto file = fileOf(ownDirectory(), device);
   KJ_IF_MAYBE(note, noteIn(openNote(file, O_RDONLY))) {
     std::error_code ec;  // best effort, as the writing

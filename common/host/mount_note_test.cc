@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <fstream>
+#include <thread>
 
 namespace dfs {
 namespace {
@@ -27,6 +28,19 @@ TEST(MountNote, IsReadAsItWasWrittenUntilItIsRemoved) {
   removeMountNote(kNoDevice, 42);
   EXPECT_TRUE(mountNoteAt(kNoDevice) == nullptr);
   EXPECT_TRUE(mountNoteOf("/nonexistent/file") == nullptr);
+}
+
+TEST(MountNote, AnEndingMountLeavesTheNoteOfItsSuccessor) {
+  // A long note takes a while to parse, and the new one is written meanwhile.
+  const std::vector<std::string> words(10'000, "w");
+  for (int round = 0; round < 20; ++round) {
+    writeMountNote({kNoDevice, "/old", {"host:1"}, 42, "", words});
+    std::thread ending(removeMountNote, kNoDevice, 42);
+    writeMountNote({kNoDevice, "/new", {"host:1"}, 43, "", {}});
+    ending.join();
+    EXPECT_EQ(mountNoteAt(kNoDevice).orDefault(MountNote()).pid, 43);
+  }
+  removeMountNote(kNoDevice, 43);
 }
 
 TEST(MountNote, OneThatSomebodyHasSpoiltCountsAsNone) {
