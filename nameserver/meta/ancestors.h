@@ -6,7 +6,9 @@
 #include "nameserver/meta/store.h"
 
 #include <iterator>
+#include <map>
 #include <utility>
+#include <vector>
 
 namespace dfs::meta {
 
@@ -36,6 +38,31 @@ class Ancestors {
   Store& store_;
   InodeId at_;
   Removed removed_;
+};
+
+template <typename T> class Inherited {
+  // A value that follows from a directory and its parent's value, for many directories: each ancestor is visited once.
+  // It does not notice changes of the store.
+ public:
+  template <typename Derive> T of(Store& store, InodeId directory, Derive derive) {
+    // derive(directory, value of its parent). Above the root, the value is T().
+    std::vector<InodeId> unknown;
+    T value{};
+    for (auto at : Ancestors(store, directory)) {
+      if (auto found = known_.find(at); found != known_.end()) {
+        value = found->second;
+        break;
+      }
+      unknown.push_back(at);
+    }
+    for (auto i = unknown.size(); i-- > 0;) known_[unknown[i]] = value = derive(unknown[i], value);
+    return value;
+  }
+  void set(InodeId directory, T value) { known_[directory] = value; }
+  size_t size() const { return known_.size(); }
+
+ private:
+  std::map<InodeId, T> known_;
 };
 
 }  // namespace dfs::meta

@@ -8,20 +8,6 @@ namespace {
 constexpr size_t kHistoryStepsPerPiece = 2048;  // entries, and directories above them
 constexpr size_t kExpiryKeyBytes = 3 * sizeof(uint64_t);
 
-bool isBelow(Store& store, InodeId directory, std::map<InodeId, bool>& known) {
-  std::vector<InodeId> path;
-  bool below = false;
-  for (auto at : Ancestors(store, directory)) {
-    if (auto found = known.find(at); found != known.end()) {
-      below = found->second;
-      break;
-    }
-    path.push_back(at);
-  }
-  for (auto at : path) known[at] = below;
-  return below;
-}
-
 }  // namespace
 
 InodeId directoryOfEntry(Store& store, const PastItem& item) {
@@ -38,7 +24,9 @@ Outcome<HistoryUsagePiece> historyUsage(Store& store, InodeId top, Bytes cursor,
                                         const std::map<InodeId, uint64_t>& sharedBytes) {
   if (cursor.size() != 0 && cursor.size() != kExpiryKeyBytes) return Errno::INVAL;
   HistoryUsagePiece piece;
-  std::map<InodeId, bool> below{{top, true}};
+  Inherited<bool> below;
+  below.set(top, true);
+  auto asParent = [](InodeId, bool above) { return above; };
   auto first = key(uint64_t{0});
   auto at = store.from(Table::EXPIRY, cursor.size() == 0 ? Bytes(first) : cursor);
   for (size_t entries = 0; at->valid(); at->next(), ++entries) {
@@ -48,7 +36,7 @@ Outcome<HistoryUsagePiece> historyUsage(Store& store, InodeId top, Bytes cursor,
     }
     auto until = keyNumber(at->key(), 1);
     auto item = holderOf(store, InodeId(keyNumber(at->key(), 2)), until);
-    if (!item || item->until != until || !isBelow(store, directoryOfEntry(store, *item), below))
+    if (!item || item->until != until || !below.of(store, directoryOfEntry(store, *item), asParent))
       continue;
     auto inode = heldInode(store, item->ino);
     auto& sum = piece.owners[inode.uid];

@@ -11,6 +11,7 @@
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
 #include "nameserver/meta/permission_saving.h"
+#include "nameserver/meta/walk_budget.h"
 
 #include <set>
 #include <tuple>
@@ -194,12 +195,16 @@ Errno applyExpire(Context& c, schema::Expire::Reader r, Answer& out) {
   bool early = r.getBytes() != 0;
   auto before = c.store.past().bytes;
   bool crowded = false;
+  bool isPaced = c.store.supports(Feature::EXPIRY_PACED_BY_DEPTH);
+  WalkBudget budget;
   for (Queues queues(c.store, now, early); !queues.empty() && out.count < kPastPerCommandMax;
        ++out.count) {
-    if (early && before - c.store.past().bytes >= r.getBytes()) break;
+    if (budget.isSpent() || (early && before - c.store.past().bytes >= r.getBytes())) break;
     auto head = queues.take();
     crowded = crowded || (early && head.queue.value < kGraceQueue);
-    expireOne(c, queues, holderOf(c.store, head.ino, head.until).value());
+    auto item = holderOf(c.store, head.ino, head.until).value();
+    if (isPaced) budget.spend(c.store, directoryOfEntry(c.store, item));
+    expireOne(c, queues, item);
     queues.look(head.queue);
   }
   if (crowded) c.store.changePast([now](PastSums& sums) { sums.crowded = now; });

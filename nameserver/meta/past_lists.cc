@@ -9,6 +9,7 @@
 #include "nameserver/meta/past_lineage.h"
 #include "nameserver/meta/past_queries.h"
 #include "nameserver/meta/past_rights.h"
+#include "nameserver/meta/walk_budget.h"
 
 #include <algorithm>
 #include <map>
@@ -282,12 +283,14 @@ std::string scan(Store& store, Scope& scope, Bytes cursor,
   auto at = cursor.size() == sizeof(Key<3>) ? store.from(Table::PAST, cursor)
                                             : store.from(Table::PAST, key(0));
   InodeId entered;
-  for (uint32_t i = 0; i < kEntriesPerPiece && at->valid(); ++i) {
+  WalkBudget budget;
+  for (uint32_t i = 0; i < kEntriesPerPiece && !budget.isSpent() && at->valid(); ++i) {
     auto item = PastItem::decode(at->key(), at->value());
     auto next = scope.shows(item.of) ? visit(item) : Next::DIRECTORY;
     if (next == Next::PIECE) break;
     if (next == Next::ENTRY) {
       entered = item.of;
+      budget.spend(store, item.of);
       at->next();
     } else {
       at = store.from(Table::PAST, key(item.of.value + 1));

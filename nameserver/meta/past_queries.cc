@@ -6,6 +6,7 @@
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_rights.h"
 #include "nameserver/meta/preimages.h"
+#include "nameserver/meta/walk_budget.h"
 
 namespace dfs {
 namespace meta {
@@ -150,6 +151,7 @@ Outcome<PastListing> PastQueries::readdirAt(InodeId directory, uint64_t at, uint
   if (!parent.ok()) return parent.err();
   if (!fixedUserMayOpen(directory, ".", at)) return Errno::ACCESS;
   PastListing listing;
+  meta::WalkBudget budget;
   for (uint32_t i = 0; i < meta::kCookiesPerListing && listing.entries.size() < entriesMax; ++i) {
     if (cookie != UINT64_MAX) cookie = meta::nextCookie(store_, directory, cookie + 1);
     if (cookie == UINT64_MAX) return listing;
@@ -157,6 +159,8 @@ Outcome<PastListing> PastQueries::readdirAt(InodeId directory, uint64_t at, uint
     if (!stood) continue;
     auto inode = meta::inodeAt(store_, *stood, at, root);
     if (shows(*stood, inode)) listing.entries.push_back({stood->name, cookie, kj::mv(*inode)});
+    if (stood->until != 0) budget.spend(store_, directory);
+    if (budget.isSpent()) break;
   }
   listing.next = cookie;
   return listing;

@@ -15,6 +15,7 @@
 
 #include "common/base/kv.h"
 #include "common/base/outcome.h"
+#include "nameserver/meta/walk_budget.h"
 
 #include <capnp/message.h>
 #include <kj/function.h>
@@ -39,8 +40,11 @@ class StateMachine {
   void skip(uint64_t index, uint64_t term);
   // An entry of the log's own (a barrier, a configuration): only the applied index moves.
 
+  meta::CommandPacer& pacer() { return pacer_; }  // the leader's; apply() does not use it
+
  private:
   Kv& kv_;
+  meta::CommandPacer pacer_{kv_};
   uint64_t appliedIndex_;
 };
 

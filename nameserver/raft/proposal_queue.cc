@@ -67,7 +67,7 @@ void ProposalQueue::rejectQueued(const kj::Exception& reason) {
   while (!empty()) pop().waiter->reject(kj::cp(reason));
 }
 
-ProposalQueue::Batch ProposalQueue::takeBatch(uint64_t index) {
+ProposalQueue::Batch ProposalQueue::takeBatch(uint64_t index, const AdmitsMore& admitsMore) {
   auto when = Durable::SOON;
   size_t bytes = kEntryOverhead;
   kj::Vector<CommandMessage> commands;
@@ -77,6 +77,7 @@ ProposalQueue::Batch ProposalQueue::takeBatch(uint64_t index) {
     if (proposal.when == Durable::NOW) when = Durable::NOW;
     commands.add(kj::mv(proposal.command));
     addWaiter(index, kj::mv(proposal.waiter));
+    if (admitsMore && !admitsMore(commands.back()->getRoot<schema::Command>())) break;
   }
   return {encodeCommands(commands, bytes), when};
 }

@@ -12,6 +12,7 @@
 #include <kj/vector.h>
 
 #include <deque>
+#include <functional>
 #include <map>
 
 namespace dfs {
@@ -47,7 +48,8 @@ class ProposalQueue {
   void rejectQueued(const kj::Exception& reason);
 
   // Proposals in flight, by log index.
-  Batch takeBatch(uint64_t index);
+  using AdmitsMore = std::function<bool(schema::Command::Reader taken)>;
+  Batch takeBatch(uint64_t index, const AdmitsMore& admitsMore = {});
   // The oldest queued proposals, as many as fit into one entry. The caller appends it at `index`.
   void addWaiter(uint64_t index, Waiter waiter);  // for a configuration change
   kj::Vector<Waiter> takeWaiters(uint64_t index);

@@ -53,7 +53,7 @@ bool RaftReplicator::mayBeSyncedLater() {
 
 bool RaftReplicator::canSubmit() {
   return !proposals_.empty() && leadTerm_ != 0 && persisting_ == 0 && !transferring_ &&
-         !raftCoreTransfers(core_) && tail_.size() < kUncommittedEntriesMax;
+         !raftCoreTransfers(core_) && tail_.size() < (admitsMore_ ? kUncommittedEntriesMax : 1);
 }
 
 Task<void> RaftReplicator::submit() {
@@ -67,7 +67,11 @@ Task<void> RaftReplicator::submit() {
     if (!log_->hasRoom(options_.entryBytesMax, 0)) proposals_.refuseQueued();
   }
   if (!canSubmit()) co_return;  // asked again after the waits
-  auto batch = proposals_.takeBatch(log_->lastIndex() + 1);
+  bool isFirst = tail_.empty();
+  auto batch = proposals_.takeBatch(log_->lastIndex() + 1, [&](schema::Command::Reader command) {
+    admitsMore_ = applier_.admitsMoreAfter(command, std::exchange(isFirst, false));
+    return admitsMore_;
+  });
   RaftCoreEntry entry{leadTerm_, RAFT_CORE_COMMAND, batch.body.begin(), batch.body.size()};
   co_await submitEntry(entry, batch.when);
 }

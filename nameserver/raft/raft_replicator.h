@@ -40,6 +40,8 @@ class Applier {
                      StateMachine::Answer answer) = 0;
   virtual void skip(uint64_t index, uint64_t term) = 0;
   virtual Time lastTime() { return {}; }  // as StateMachine::lastTime()
+  virtual bool admitsMoreAfter(schema::Command::Reader logged, bool isFirst) { return true; }
+  // False: the commands since the first take so long that no more may be logged until they are applied (L8).
 };
 
 class StateMachineApplier final : public Applier {
@@ -58,6 +60,12 @@ class StateMachineApplier final : public Applier {
     if (applied_) applied_(index);
   }
   Time lastTime() override { return machine_.lastTime(); }
+  bool admitsMoreAfter(schema::Command::Reader logged, bool isFirst) override {
+    auto& pacer = machine_.pacer();
+    if (isFirst) pacer.clear();
+    pacer.add(logged);
+    return !pacer.isFull();
+  }
 
  private:
   StateMachine& machine_;
@@ -236,6 +244,7 @@ class RaftReplicator final : public Replicator {
 
   std::deque<Event> events_;
   ProposalQueue proposals_;
+  bool admitsMore_ = true;  // while entries are unapplied (L8)
   std::map<uint64_t, Tail> tail_;
 
   uint64_t applied_;

@@ -54,10 +54,26 @@ bool LeaseGrants::lacksReservations(SessionId id, InodeId file) {
          quotas_.needsReservations(file, session->restrictions.has_value());
 }
 
-void LeaseGrants::describe(const InodeAttr& attr, schema::Attr::Builder to) {
+void LeaseGrants::describeWithoutQuota(const InodeAttr& attr, schema::Attr::Builder to) {
   toWire(attr, to);
   if (attr.kind == schema::Kind::FILE) leases_.describeVersion(attr.ino, to.initDataVersion());
+}
+
+void LeaseGrants::describe(const InodeAttr& attr, schema::Attr::Builder to) {
+  describeWithoutQuota(attr, to);
   if (leases_.table().holder(attr.ino)) to.setQuota(quotas_.quotaOf(attr.ino).value);
+}
+
+void LeaseGrants::describeEntry(const InodeAttr& attr, schema::Attr::Builder to,
+                                meta::Inherited<InodeId>& quotas) {
+  describeWithoutQuota(attr, to);
+  if (!leases_.table().holder(attr.ino) || !quotas_.anyQuotas()) return;
+  auto store = queries_.store();
+  auto charged = attr.kind == schema::Kind::DIRECTORY ? attr.ino : meta::countedIn(store, attr.ino);
+  auto nearest = [&](InodeId at, InodeId above) {
+    return meta::quotaOn(store, at) ? quotas_.quotaOf(at) : above;
+  };
+  to.setQuota(quotas.of(store, charged, nearest).value);
 }
 
 }  // namespace dfs

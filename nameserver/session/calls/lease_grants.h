@@ -6,6 +6,7 @@
 // Invariant: no lease is granted unasked while another client may cache the inode (M1), in a tree
 // that is being drained (F3) or sealed (E3), or to a client that lacks the quota reservations for it (Q5).
 
+#include "nameserver/meta/ancestors.h"
 #include "nameserver/session/leases/client_caches.h"
 #include "nameserver/session/leases/lease_service.h"
 #include "nameserver/session/quotas/quota_admission.h"
@@ -34,10 +35,13 @@ class LeaseGrants {
 
   void describe(const InodeAttr& attr, schema::Attr::Builder to);
   // With the data version and, while the inode is leased, its quota.
+  void describeEntry(const InodeAttr& attr, schema::Attr::Builder to,
+                     meta::Inherited<InodeId>& quotas);  // the same for many that have names
   std::optional<Confinement> confinementOf(SessionId id) { return leases_.confinementOf(id); }
   uint64_t grantCount() const { return grantCount_; }
 
  private:
+  void describeWithoutQuota(const InodeAttr& attr, schema::Attr::Builder to);
   bool mayGrantUnasked(SessionId id, const InodeAttr& attr);
 
   Queries& queries_;

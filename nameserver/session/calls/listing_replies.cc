@@ -20,7 +20,8 @@ Errno ListingReplies::putPage(SessionId id, Rpc::ReaddirParams::Reader params,
   to.setParent(directory->parent.value);
   caches_.allowNames(id, ino, to.initKeep());
   bool attrs = params.getAttrs() && (to.getAtEnd() || !params.getAttrsOnlyAtEnd());
-  putEntries(id, *entries, attrs, params.getOwn() && leases_.holder(ino) == id, to);
+  Walks walks;
+  putEntries(id, ino, *entries, attrs, params.getOwn(), walks, to);
   return Errno::OK;
 }
 
@@ -37,7 +38,8 @@ Errno ListingReplies::putTrees(SessionId id, Rpc::ListTreesParams::Reader params
   bool own = params.getOwn() && (!confinement || confinement->mayWriteBehind());
   std::set<InodeId> seen;
   std::vector<Directory> chosen;
-  while (!stack.empty() && room > 0) {
+  Walks walks;
+  while (!stack.empty() && room > 0 && afford(walks, stack.back().ino)) {
     auto next = stack.back();
     stack.pop_back();
     if (!seen.insert(next.ino).second) continue;
@@ -54,7 +56,7 @@ Errno ListingReplies::putTrees(SessionId id, Rpc::ListTreesParams::Reader params
   }
 
   auto listings = to.initListings(chosen.size());
-  for (unsigned i = 0; i < listings.size(); ++i) putWhole(id, chosen[i], own, listings[i]);
+  for (unsigned i = 0; i < listings.size(); ++i) putWhole(id, chosen[i], own, walks, listings[i]);
   return Errno::OK;
 }
 
@@ -64,8 +66,16 @@ void ListingReplies::addParentIfSmall(SessionId id, Rpc::LookupParams::Reader pa
   if (below == 0) return;
   auto confinement = grants_.confinementOf(id);
   auto directory = readExpected(id, InodeId(params.getParent()), below, confinement);
+  Walks walks;
   if (directory.parent && directory.entries.size() < below)
-    putWhole(id, directory, false, to.initListing());
+    putWhole(id, directory, false, walks, to.initListing());
+}
+
+bool ListingReplies::afford(Walks& walks, InodeId directory) {
+  if (walks.budget.isSpent()) return false;
+  auto store = queries_.store();
+  walks.budget.spend(store, directory);
+  return true;
 }
 
 ListingReplies::Directory ListingReplies::readExpected(SessionId id, InodeId ino,
@@ -102,7 +112,7 @@ void ListingReplies::pushSubdirectories(SessionId id, const Directory& directory
   }
 }
 
-void ListingReplies::putWhole(SessionId id, const Directory& directory, bool own,
+void ListingReplies::putWhole(SessionId id, const Directory& directory, bool own, Walks& walks,
                               Rpc::ReaddirResults::Builder to) {
   to.setIno(directory.ino.value);
   if (!directory.parent) return;
@@ -110,11 +120,13 @@ void ListingReplies::putWhole(SessionId id, const Directory& directory, bool own
   if (!to.getKeep().getName()) return;
   to.setAtEnd(true);
   to.setParent(directory.parent.value);
-  putEntries(id, directory.entries, true, own && leases_.holder(directory.ino) == id, to);
+  putEntries(id, directory.ino, directory.entries, true, own, walks, to);
 }
 
-void ListingReplies::putEntries(SessionId id, const std::vector<DirEntry>& entries, bool attrs,
-                                bool offers, Rpc::ReaddirResults::Builder to) {
+void ListingReplies::putEntries(SessionId id, InodeId directory,
+                                const std::vector<DirEntry>& entries, bool attrs, bool offers,
+                                Walks& walks, Rpc::ReaddirResults::Builder to) {
+  offers = offers && leases_.holder(directory) == id;
   to.setView(queries_.viewVersion());
   auto list = to.initEntries(entries.size());
   for (unsigned i = 0; i < list.size(); ++i) {
@@ -127,11 +139,12 @@ void ListingReplies::putEntries(SessionId id, const std::vector<DirEntry>& entri
     if (!attrs || leases_.heldByOther(entry.ino, id)) continue;  // G10
     auto attr = queries_.getattr(entry.ino);
     if (!attr.ok()) continue;
-    grants_.describe(*attr, reply.initAttr());
+    grants_.describeEntry(*attr, reply.initAttr(), walks.quotas);
     reply.setKeepAttr(caches_.allowAttributes(id, *attr));
     if (reply.getKeepAttr()) addBlockMapIfSmall(queries_, *attr, reply);
     addTargetIfShort(queries_, *attr, reply);
-    if (offers) reply.setGrant(grants_.offer(id, *attr, reply.getAttr()));
+    if (offers && afford(walks, directory))
+      reply.setGrant(grants_.offer(id, *attr, reply.getAttr()));
   }
 }
 

@@ -8,6 +8,7 @@
 //   2. None is listed that another session holds, that is being changed, or whose lease was recalled lately.
 //   3. One call reads at most 2 * kDirEntriesPerAnswerMax entries, and returns at most half as many.
 
+#include "nameserver/meta/walk_budget.h"
 #include "nameserver/session/calls/lease_grants.h"
 
 #include <cstdint>
@@ -42,15 +43,20 @@ class ListingReplies {
     uint32_t levels;
     bool mayBeOffered;  // its lease, with its parent's listing
   };
+  struct Walks {  // up the tree, of one reply (L8)
+    meta::WalkBudget budget;
+    meta::Inherited<InodeId> quotas;
+  };
 
+  bool afford(Walks& walks, InodeId directory);  // one more from there
   Directory readExpected(SessionId id, InodeId ino, uint32_t entriesMax,
                          std::optional<Confinement>& confinement);
   void pushSubdirectories(SessionId id, const Directory& directory, uint32_t levels, bool offers,
                           std::vector<Unlisted>& stack);
-  void putWhole(SessionId id, const Directory& directory, bool own,
+  void putWhole(SessionId id, const Directory& directory, bool own, Walks& walks,
                 Rpc::ReaddirResults::Builder to);
-  void putEntries(SessionId id, const std::vector<DirEntry>& entries, bool attrs, bool offers,
-                  Rpc::ReaddirResults::Builder to);
+  void putEntries(SessionId id, InodeId directory, const std::vector<DirEntry>& entries, bool attrs,
+                  bool offers, Walks& walks, Rpc::ReaddirResults::Builder to);
 
   Queries& queries_;
   LeaseTable& leases_;

@@ -1,6 +1,7 @@
 #include "nameserver/session/leases/lease_barrier.h"
 
 #include "common/async/detached.h"
+#include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/usage.h"
 
@@ -23,7 +24,9 @@ class TreeMembers {
   // Must not be kept across a wait.
  public:
   TreeMembers(Queries& queries, InodeId top)
-      : queries_(queries), store_(queries.store()), top_(top) {}
+      : queries_(queries), store_(queries.store()), top_(top) {
+    directories_.set(top, true);
+  }
 
   bool contains(InodeId ino) {
     if (ino == top_ || top_ == kRootInode) return true;
@@ -32,16 +35,14 @@ class TreeMembers {
     if (!inode.directory() && inode.nlink > 1)
       return inode.nlink > meta::kNamesFollowedMax || queries_.isBelow(ino, top_);
     auto parent = inode.directory() ? inode.parent : meta::countedIn(store_, ino);
-    auto [known, isNew] = directories_.try_emplace(parent);
-    if (isNew) known->second = store_.within(parent, top_);
-    return known->second;
+    return directories_.of(store_, parent, [](InodeId, bool above) { return above; });
   }
 
  private:
   Queries& queries_;
   meta::Store store_;
   const InodeId top_;
-  std::map<InodeId, bool> directories_;
+  meta::Inherited<bool> directories_;
 };
 
 std::optional<std::vector<InodeId>> directoriesIn(Queries& queries, InodeId top,

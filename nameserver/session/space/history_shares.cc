@@ -4,6 +4,7 @@
 #include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/history_usage.h"
 #include "nameserver/meta/quota.h"
+#include "nameserver/meta/walk_budget.h"
 
 #include <algorithm>
 
@@ -74,7 +75,8 @@ HistoryScan::HistoryScan(meta::Store store, HistoryCost cost, bool inGrace)
 std::vector<HistoryScan::Entry> HistoryScan::next(meta::Store store) {
   std::vector<Entry> entries;
   std::map<InodeId, InodeId> quotas;  // by directory
-  while (!done() && entries.size() < kPastPerCommandMax) {
+  meta::WalkBudget budget;
+  while (!done() && entries.size() < kPastPerCommandMax && !budget.isSpent()) {
     auto [until, ino, queue] = heads_.extract(heads_.begin()).value();
     auto at = store.from(meta::Table::EXPIRY, meta::key(queue, until, ino + 1));
     if (meta::hasPrefix(*at, meta::key(queue)))
@@ -84,6 +86,7 @@ std::vector<HistoryScan::Entry> HistoryScan::next(meta::Store store) {
     if (!item || item->until != until) continue;
     auto [quota, isNew] = quotas.try_emplace(meta::directoryOfEntry(store, *item));
     if (isNew) quota->second = quotaOver(store, quota->first);
+    budget.spend(store, quota->first);
     auto inode = meta::heldInode(store, item->ino);
     entries.push_back(
         {item->ino, until, {quota->second, inode.uid}, costOf(store, *item, inode, cost_)});
