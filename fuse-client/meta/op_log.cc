@@ -104,7 +104,8 @@ Task<void> OpLog::sendAll() {
 }
 
 Task<void> OpLog::sendSome() {
-  auto count = queue_.size();
+  auto count = batchMax_ == 0 ? queue_.size() : std::min(queue_.size(), batchMax_);
+  hurry_ = count < queue_.size();
   auto era = session_.era();
   bool isRetry = false;
   KJ_DEFER(isClosed_ = false);
@@ -126,6 +127,7 @@ Task<void> OpLog::sendSome() {
   auto tried = co_await attempt(kj::mv(asked));
   if (era != session_.era()) co_return;
   KJ_IF_MAYBE(answer, tried.value) {
+    batchMax_ = answer->getBatchMax();
     cache_.changed(answer->getCount());
     if (answer->getIndex() != 0) noteUnsynced(answer->getIndex());
     if (!answer->getKeep()) cache_.invalidateAll();

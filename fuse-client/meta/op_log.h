@@ -100,6 +100,7 @@ class OpLog {
 
   std::deque<kj::Own<Entry>> queue_;  // those being sent too, until they are answered
   size_t bytes_ = 0;                  // of it
+  size_t batchMax_ = 0;               // as the leader has last asked; 0: no limit
   bool sending_ = false;
   bool hurry_ = false;
   bool isClosed_ = false;  // to new commands, until the batch in flight is answered

@@ -1,6 +1,7 @@
 #include "nameserver/session/sessions.h"
 
 #include "common/async/retry.h"
+#include "nameserver/session/calls/fair_calls.h"
 #include "nameserver/session/restricted_session.h"
 
 namespace dfs {
@@ -132,6 +133,7 @@ void Sessions::startBackgroundWork(uint64_t predecessorMs) {
   tasks_.add(grace_.awaitCacheExpiry(predecessorMs + kMemoryPeriodMs));
   table_.inheritRights(predecessorMs + kMemoryPeriodMs);
   tasks_.add(holders_.run());
+  tasks_.add(fairQueue_.run());
   tasks_.add(grace_.awaitStores());
   tasks_.add(tickForever());
   tasks_.add(storage_.announceViews());
@@ -151,6 +153,7 @@ void Sessions::startBackgroundWork(uint64_t predecessorMs) {
 Task<void> Sessions::tickForever() {
   for (;;) {
     co_await table_.nextTick();
+    fairQueue_.tick();
     grace_.tick();
     leases_.tick();
     if (grace_.isOver()) {
@@ -274,8 +277,11 @@ class Sessions::SessionRouter final : public schema::Session::Server {
       count(session, params);
       if constexpr (std::is_same_v<Context, RenewContext>)
         owner_->get().limits_.renewed(session, params, results);
-      return owner_->get().audit_.around(session, params, results, [&]() -> kj::Promise<Errno> {
+      auto start = [handle, params, results]() -> kj::Promise<Errno> {
         return handle(params, results);
+      };
+      return owner_->get().audit_.around(session, params, results, [&]() -> kj::Promise<Errno> {
+        return startFairly(owner_->get().fairQueue_, session.id, params, results, start);
       });
     };
     return replyWith(results, run(kind, audited));
@@ -306,11 +312,17 @@ class Sessions::SessionRouter final : public schema::Session::Server {
     if (inFlight >= (isLock ? kLockCallsPerSessionMax : kCallsPerSessionMax))
       return Errno::OVERLOADED;
     if (kind == CallKind::RENEWAL) owner.table_.extendCacheRight(session.id, kMemoryPeriodMs);
+    bool isCharged = kind != CallKind::RENEWAL;
+    if (isCharged) owner.fairQueue_.charge(session.id, FairQueue::kCallWork);
     auto handled = handle(session);
     if (kind != CallKind::RENEWAL)
       handled = afterHoldersCommitted(kj::mv(handled), owner.holders_, session.id);
     inFlight += 1;  // a session's calls are cancelled before it leaves the table
-    return session.canceler.wrap(handled.attach(kj::defer([&inFlight]() { inFlight -= 1; })));
+    auto ended = kj::defer([&inFlight, &owner, id = session.id, isCharged]() {
+      inFlight -= 1;
+      if (isCharged) owner.fairQueue_.charge(id, 0);
+    });
+    return session.canceler.wrap(handled.attach(kj::mv(ended)));
   }
 
   template <typename Service, typename Params, typename Results>

@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: Leader, for one term; dropping it fails every call in flight.
 // Invariant: a reply leaves only when the log lists what it grants (S9).
 
+#include "nameserver/session/base/fair_queue.h"
 #include "nameserver/session/calls/block_maps.h"
 #include "nameserver/session/calls/client_recovery.h"
 #include "nameserver/session/calls/command_audit.h"
@@ -88,6 +89,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   Clock& clock_;
   Replicator& replicator_;
   kj::Own<WeakRef> self_;
+  FairQueue fairQueue_{clock_.timer()};
   uint64_t callCount_ = 0;
   LoadTotals loadTotals_;
   CommandAudit audit_;

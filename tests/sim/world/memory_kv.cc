@@ -26,6 +26,7 @@ class MemoryKv final : public Kv {
   ~MemoryKv() noexcept(false) { state_->open = false; }
 
   kj::Maybe<Bytes> get(KvTable table, Bytes key) override {
+    spend();
     auto found = table_.find({static_cast<uint8_t>(table), text(key)});
     if (found == table_.end()) return nullptr;
     touch(found->first);
@@ -33,11 +34,13 @@ class MemoryKv final : public Kv {
   }
 
   kj::Own<KvCursor> from(KvTable table, Bytes key) override {
+    spend();
     auto t = static_cast<uint8_t>(table);
     return kj::heap<Cursor>(*this, t, table_.lower_bound({t, text(key)}));
   }
 
   void put(KvTable table, Bytes key, Bytes value) override {
+    spend();
     KJ_REQUIRE(key.size() >= 1 && key.size() <= kKvKeyBytesMax);
     ++generation_;
     MemoryKvState::Key k{static_cast<uint8_t>(table), text(key)};
@@ -48,6 +51,7 @@ class MemoryKv final : public Kv {
   }
 
   bool erase(KvTable table, Bytes key) override {
+    spend();
     ++generation_;
     MemoryKvState::Key k{static_cast<uint8_t>(table), text(key)};
     if (table_.erase(k) == 0) return false;
@@ -87,6 +91,9 @@ class MemoryKv final : public Kv {
 
  private:
   [[noreturn]] static void fail() { throwDamaged("data.mdb", "a page cannot be read"); }
+  void spend() {
+    if (state_->cpu != nullptr) state_->cpu->spend(1000);
+  }
   void touch(const MemoryKvState::Key& key) {
     if (key == state_->unreadable) fail();
   }

@@ -7,6 +7,7 @@
 // simulated disk.
 
 #include "common/base/kv.h"
+#include "tests/sim/world/sim_cpu.h"
 #include "tests/sim/world/sim_random.h"
 #include "tests/sim/world/virtual_time.h"
 
@@ -27,6 +28,7 @@ struct MemoryKvState {
   std::deque<Delta> underWay;  // commits that were called and have not resolved, oldest first
   bool full = false;           // the disk says NO_SPACE to commits
   bool open = false;
+  SimCpu* cpu = nullptr;          // which spends a microsecond on each search and write
   std::optional<Key> unreadable;  // as a damaged page: whatever reads or changes this record throws
 
   void powerCut(SimRandom& random) { crash(random); }

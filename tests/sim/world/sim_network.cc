@@ -30,7 +30,7 @@ class SimHalf final : public kj::Refcounted {
     ++writes_;
     if (readerGone_) return KJ_EXCEPTION(DISCONNECTED, "the peer has closed the connection");
     buffered_ += bytes.size();
-    uint64_t due = kj::max(lastDue_, net_.time_.nowNs() + net_.delayNs());
+    uint64_t due = kj::max(lastDue_, net_.departureNs(from_) + net_.delayNs());
     due += net_.transferNs(from_, bytes.size()) + net_.transferNs(to_, bytes.size());
     lastDue_ = due;
     chunks_.push_back({kj::mv(bytes), due, 0});
@@ -86,6 +86,8 @@ class SimHalf final : public kj::Refcounted {
     kj::Promise<void> next = nullptr;
     if (!stalled && !chunks_.empty()) {
       next = at(chunks_.front().due);
+      if (auto cpu = net_.cpus_.find(to_); cpu != net_.cpus_.end())
+        next = next.then([cpu = cpu->second]() { return cpu->idle(); });
     } else if (!stalled && closed_) {
       if (closeDue_ <= now) return done;
       next = at(closeDue_);
@@ -311,6 +313,14 @@ void SimNetwork::setFault(const std::string& machine, std::optional<PortFault> f
 PortFault SimNetwork::faultOf(const std::string& machine) const {
   auto found = faults_.find(machine);
   return found == faults_.end() ? PortFault() : found->second;
+}
+
+uint64_t SimNetwork::departureNs(const std::string& machine) {
+  constexpr uint64_t kMessageNs = 40'000;  // with the request that it answers
+  auto cpu = cpus_.find(machine);
+  if (cpu == cpus_.end()) return time_.nowNs();
+  cpu->second->spend(kMessageNs);
+  return cpu->second->idleAtNs();
 }
 
 bool SimNetwork::isFiltered(const std::string& caller, const std::string& called) const {

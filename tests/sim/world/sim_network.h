@@ -8,6 +8,7 @@
 // that dials.
 
 #include "common/base/env.h"
+#include "tests/sim/world/sim_cpu.h"
 #include "tests/sim/world/sim_random.h"
 #include "tests/sim/world/virtual_time.h"
 
@@ -39,6 +40,7 @@ class SimNetwork {
   void heal(const std::string& from, const std::string& to);
   void healAll();
   void setFault(const std::string& machine, std::optional<PortFault> fault);
+  void setCpu(const std::string& machine, SimCpu& cpu) { cpus_[machine] = &cpu; }
   bool isCut(const std::string& from, const std::string& to) const;
   void setDelayUs(uint64_t low, uint64_t high);  // of each chunk; 20..300 at first
   uint64_t writes(const std::string& from, const std::string& to) const;  // on open connections
@@ -54,6 +56,7 @@ class SimNetwork {
   friend class SimMachineNetwork;
 
   PortFault faultOf(const std::string& machine) const;
+  uint64_t departureNs(const std::string& machine);  // of a message that it sends now
   bool isFiltered(const std::string& caller, const std::string& called) const;
   uint64_t transferNs(const std::string& machine, size_t bytes);
   uint64_t delayNs() { return random_.between(delayLowUs_, delayHighUs_) * 1000; }
@@ -67,6 +70,7 @@ class SimNetwork {
   uint16_t nextPort_ = 30000;
   std::set<std::pair<std::string, std::string>> cuts_;
   std::map<std::string, PortFault> faults_;
+  std::map<std::string, SimCpu*> cpus_;
   std::map<std::string, class SimListener*> listeners_;  // by "machine|address"
   std::set<std::pair<uint64_t, class SimHalf*>>
       halves_;  // by number of creation: an order for heal()

@@ -31,6 +31,7 @@ class PausableTimer final : public kj::Timer {
   // As after SIGSTOP: what falls due meanwhile happens when the process goes on.
  public:
   explicit PausableTimer(kj::Timer& timer) : timer_(timer) {}
+  void setCpu(SimCpu& cpu) { cpu_ = &cpu; }
   void pause(bool on) {
     paused_ = on;
     resumed_.wake();
@@ -39,14 +40,16 @@ class PausableTimer final : public kj::Timer {
   kj::TimePoint now() const override { return timer_.now(); }
   kj::Promise<void> atTime(kj::TimePoint time) override {
     return timer_.atTime(time).then([this]() -> kj::Promise<void> {
-      if (!paused_) return kj::READY_NOW;
-      return resumed_.next();
+      if (paused_) return resumed_.next();
+      if (cpu_ != nullptr) return cpu_->idle();
+      return kj::READY_NOW;
     });
   }
   kj::Promise<void> afterDelay(kj::Duration delay) override { return atTime(now() + delay); }
 
  private:
   kj::Timer& timer_;
+  SimCpu* cpu_ = nullptr;
   bool paused_ = false;
   Signal resumed_;
 };
@@ -106,6 +109,7 @@ class SimMachine {
       : name(kj::mv(machineName)),
         disk(time, random),
         clock(time),
+        cpu(time),
         random_(random),
         network_(network) {}
   KJ_DISALLOW_COPY(SimMachine);
@@ -118,6 +122,7 @@ class SimMachine {
   const std::string name;
   SimDisk disk;
   SimClock clock;
+  SimCpu cpu;  // of unlimited speed, until it is given to the network, a timer and a database
   std::optional<SimKeys> keys;  // none: its processes know nothing of TLS
 
  private:
