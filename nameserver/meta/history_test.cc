@@ -149,12 +149,12 @@ TEST(Formats, ThatOfGroupsComesByACommandAndKeepsWhatTheRecordSaid) {
 
 TEST(Formats, AStoreOfANewerOneIsRefusedAndLeftAsItIs) {
   World w;
-  setFormat(w.kv, 14);
+  setFormat(w.kv, 15);
   auto digest = w.kv.digest();
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { StateMachine next(w.kv); })) {
     std::string why = e->getDescription().cStr();
-    EXPECT_TRUE(why.starts_with("the data of this name server is of version 14")) << why;
-    EXPECT_NE(why.find("up to 13"), std::string::npos) << why;
+    EXPECT_TRUE(why.starts_with("the data of this name server is of version 15")) << why;
+    EXPECT_NE(why.find("up to 14"), std::string::npos) << why;
   } else {
     ADD_FAILURE() << "it was opened";
   }
