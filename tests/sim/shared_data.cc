@@ -34,7 +34,7 @@ Task<void> SharedWorkload::writePiece(uint32_t client, uint32_t id) {
   auto done = co_await c.call(kj::Promise<Outcome<uint32_t>>(
       c.kernel->write(*c.vfs, m.inos[file], m.handles[file], placeOf(number),
                       contents(file, number, index), false)));
-  result(client, what, done.err(), true);
+  writeResult(client, file, what, done.err());
   auto& write = files_[file][number].writes[index];
   write.done = done.ok();
   if (weakSince(client, start)) write.weak = true;
@@ -104,7 +104,7 @@ Task<void> SharedWorkload::syncFile(uint32_t client, uint32_t id) {
   auto losses = everLosses();
   auto err = co_await c.call(
       c.vfs->fsync(mounts_[client].inos[file], dataOnly, mounts_[client].handles[file]));
-  result(client, what, err, true);
+  writeResult(client, file, what, err);
   if (err != Errno::OK || losses != everLosses() || weakSince(client, start)) co_return;
   if (!dataOnly) allFirm(client, names, tokens);
   if (file < kFiles) {
@@ -140,7 +140,7 @@ Task<void> SharedWorkload::append(uint32_t client, uint32_t id) {
   auto& m = mounts_[client];
   auto done = co_await c.call(kj::Promise<Outcome<uint32_t>>(
       c.kernel->write(*c.vfs, m.inos[kFiles], m.handles[kFiles], 0, recordText(index), true)));
-  result(client, what, done.err(), true);
+  writeResult(client, kFiles, what, done.err());
   records_[index].done = done.ok();
   if (weakSince(client, start)) records_[index].weak = true;
 }

@@ -70,17 +70,29 @@ void SharedWorkload::finish(kj::Promise<void> promise) {
   }
 }
 
-void SharedWorkload::weaken(uint32_t client) {
-  for (auto& file : files_) {
-    for (auto& piece : file) {
-      for (size_t i = piece.firm + 1; i < piece.writes.size(); ++i) {
-        if (piece.writes[i].client == client) piece.writes[i].weak = true;
-      }
+void SharedWorkload::weakenFile(uint32_t client, uint32_t file) {
+  if (file == kFiles) {
+    for (auto& r : records_) {
+      if (r.client == client && !r.firm) r.weak = true;
+    }
+    return;
+  }
+  for (auto& piece : files_[file]) {
+    for (size_t i = piece.firm + 1; i < piece.writes.size(); ++i) {
+      if (piece.writes[i].client == client) piece.writes[i].weak = true;
     }
   }
-  for (auto& r : records_) {
-    if (r.client == client && !r.firm) r.weak = true;
-  }
+}
+
+void SharedWorkload::writeResult(uint32_t client, uint32_t file, const std::string& what,
+                                 Errno err) {
+  // Writes after a power cut can go with a block that it has damaged (Y10), if that is reported (Y11).
+  result(client, what, err, true);
+  if (err == Errno::IO && storesLost_) weakenFile(client, file);
+}
+
+void SharedWorkload::weaken(uint32_t client) {
+  for (uint32_t file = 0; file <= kFiles; ++file) weakenFile(client, file);
   for (auto& [name, e] : set_) {
     if (e.client == client && !e.firm) e.createEnd = ~uint64_t(0);
     if (e.remover == client && !e.removalFirm) e.removeEnd = ~uint64_t(0);

@@ -13,8 +13,8 @@
 //
 // Thread: the simulator's. Owner: a run.
 // Invariants:
-//   1. A write that may be lost is marked (weak) before it can be; fsync and another client's read
-//      make it firm. Everything that is not weak is demanded.
+//   1. A write that may be lost is marked (weak) before it can be, or when its writer gets EIO;
+//      fsync and another client's read make it firm. Everything that is not weak is demanded.
 //   2. The outcome of a call of a killed client is unknown; of every other it is OK, unless the
 //      client has ever been lost, the stores have ever lost data, or a disk is full.
 
@@ -98,6 +98,8 @@ class SharedWorkload final : public Workload {
 
   void finish(kj::Promise<void> promise);
   void weaken(uint32_t client);
+  void weakenFile(uint32_t client, uint32_t file);  // kFiles: the log
+  void writeResult(uint32_t client, uint32_t file, const std::string& what, Errno err);
   bool weakSince(uint32_t client, uint64_t start);
   bool wasFull() const { return full_ > 0 || cluster_.world.time.nowNs() < fullUntilNs_; }
   bool mayFail(uint32_t client, Errno err, bool data);

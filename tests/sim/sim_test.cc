@@ -81,6 +81,11 @@ TEST(Simulator, AStoreThatGoesDownFullCountsAsFullUntilItReturns) {
   for (auto& failure : runSeed(445).failures) ADD_FAILURE() << failure;
 }
 
+TEST(Simulator, AReportedLossIncludesWritesSinceThePowerCut) {
+  quietLog();
+  for (auto& failure : runSeed(2473, 0).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SameSeedSameTrace) {
   quietLog();
   for (uint64_t seed = 1; seed <= 4; ++seed) {
