@@ -92,6 +92,8 @@ void checkChange(const Call& call) {
   // Nor must a guess like DELETE /dir/?snapshot=NAME remove the directory.
   if (call.request.method == "DELETE" && (call.asks("snapshot") || call.asks("quota") || call.asks("quotas")))
     refuse(400, "DELETE removes files; for a snapshot, POST ?remove-snapshot=NAME");
+  if (call.asks("schedule") || call.asks("schedules"))
+    refuse(400, "to change or remove a schedule, POST ?set-schedule");
   if (call.asks("find") || call.asks("settings")) refuse(400, "?find and ?settings take GET");
   if (call.request.method != "POST" && (call.asks("set-quota") || call.asks("set-schedule")))
     refuse(400, "?set-quota and ?set-schedule take POST");

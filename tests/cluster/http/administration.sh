@@ -43,7 +43,7 @@ TOKEN=$viewer holds '/?quotas' '.entries[0].inodes.limit == 2000'
 for form in '' bytes=0 bytes=-1 bytes=9E inodes=1.5 size=1G; do expect 400 "$inner?set-quota" -d "$form"; done
 expect 409 '/home/link/inner?set-quota' -d bytes=1G
 expect 403 '/.dfs/?set-quota' -d bytes=1G
-expect 400 '/home/?set-quota' -X DELETE
+for query in set-quota schedule; do expect 400 "/home/?$query" -X DELETE; done
 expect 204 "$inner?set-quota" -d bytes=none -d inodes=none
 holds '/?quotas' '.entries == []'
 

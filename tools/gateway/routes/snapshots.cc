@@ -44,7 +44,7 @@ void checkCreated(Errno err) {
     case Errno::PERM:
       refuse(403,
              "only the directory's owner may take a snapshot, and only an administrator "
-             "where a quota applies");
+             "where a quota applies or retention is enforced");
     case Errno::INVAL:
       refuse(400, "a snapshot's name must not read as a time; choose another");
     case Errno::EXIST:
