@@ -8,6 +8,7 @@
 #include <linux/fuse.h>
 
 #include <cstring>
+#include <set>
 #include <utility>
 
 namespace dfs {
@@ -19,11 +20,22 @@ template <typename Part> Part partOfRequest(kj::ArrayPtr<const kj::byte> request
   return part;
 }
 
+auto takeDelayedWrites(std::list<RequestPacer::Delayed>& delayed, uint64_t node) {
+  std::list<RequestPacer::Delayed> writes;
+  for (auto next = delayed.begin(); next != delayed.end();) {
+    auto one = next++;
+    if (one->request.opcode == FUSE_WRITE && one->request.node == node)
+      writes.splice(writes.end(), delayed, one);
+  }
+  return writes;
+}
+
 }  // namespace
 
 bool RequestPacer::take(kj::ArrayPtr<kj::byte> request) {
   if (isStopped_ || vfs_.throttle() == nullptr) {
     policy_.reset();
+    if (!delayed_.empty()) resumeAll();  // this one must not overtake them
     return false;
   }
   translateNewer(request);
@@ -34,10 +46,14 @@ bool RequestPacer::take(kj::ArrayPtr<kj::byte> request) {
   PacedRequest paced{head.opcode, head.nodeid, head.uid, static_cast<int32_t>(head.pid)};
   if ((writing.write_flags & FUSE_WRITE_CACHE) != 0 || isOwnThread_(paced.tid)) return false;
   auto delay = policy_.arrived(paced);
-  if (!delay || delayed_.size() >= kRequestsMax) return false;
   bool isBackground = head.opcode == FUSE_READ || (writing.flags & O_DIRECT) != 0;
-  if (isBackground && backgroundSlots_ >= kBackgroundSlotsMax) return false;
-  if (isWrite && bytes_ + request.size() > kBytesMax) return false;
+  if (!delay || delayed_.size() >= kRequestsMax ||
+      (isBackground && backgroundSlots_ >= kBackgroundSlotsMax) ||
+      (isWrite && bytes_ + request.size() > kBytesMax)) {
+    // The parts of an append with O_DIRECT come together, and land in the order of their dispatch.
+    if (isWrite) resume(takeDelayedWrites(delayed_, paced.node));
+    return false;
+  }
 
   backgroundSlots_ += isBackground;
   bytes_ += request.size();
@@ -70,10 +86,17 @@ Task<void> RequestPacer::poll() {
   while (!delayed_.empty()) {
     co_await timer_.afterDelay(DelayPolicy::kDelayMsMin * kj::MILLISECONDS);
     std::list<Delayed> due;
+    std::set<uint64_t> withWaitingWrite;  // nodes; their later writes stay behind it
     for (auto next = delayed_.begin(); next != delayed_.end();) {
       auto one = next++;
       policy_.stillDelayed(one->request.node);
-      if (isDue(*one)) due.splice(due.end(), delayed_, one);
+      bool isWrite = one->request.opcode == FUSE_WRITE;
+      if (isWrite && withWaitingWrite.contains(one->request.node)) continue;
+      if (isDue(*one)) {
+        due.splice(due.end(), delayed_, one);
+      } else if (isWrite) {
+        withWaitingWrite.insert(one->request.node);
+      }
     }
     resume(kj::mv(due));
   }

@@ -107,6 +107,27 @@ TEST(RequestPacer, AWriteGoesOnWhenSomebodyNeedsItsFile) {
   EXPECT_TRUE(w.delays(FUSE_FLUSH));
 }
 
+TEST(RequestPacer, NoPartOfAnAppendOvertakesAnother) {
+  PacedWorld w;
+  fuse_write_in part{};
+  part.flags = O_RDWR | O_APPEND | O_DIRECT;
+  for (size_t i = 0; i < RequestPacer::kBackgroundSlotsMax; ++i)
+    EXPECT_TRUE(w.delays(FUSE_WRITE, in(part)));
+  EXPECT_FALSE(w.delays(FUSE_WRITE, in(part)));
+  EXPECT_EQ(w.resumed.size(), RequestPacer::kBackgroundSlotsMax);
+
+  w.resumed.clear();
+  EXPECT_TRUE(w.delays(FUSE_WRITE, in(part)));
+  w.throttle.setShares({{w.kLimited, {200, 200, 200}}});  // the next waits for only 100 ms
+  EXPECT_TRUE(w.delays(FUSE_WRITE, in(part)));
+  w.throttle.charge(w.kLimited, {.bytesWritten = 1000});
+  EXPECT_EQ(w.resumedAfter(200), 0);
+
+  w.vfs.limitedBy = nullptr;
+  EXPECT_FALSE(w.delays(FUSE_WRITE, in(part)));
+  EXPECT_EQ(w.resumed.size(), 2);
+}
+
 TEST(RequestPacer, LeavesMostBackgroundSlotsToOthers) {
   PacedWorld w;
   for (uint32_t i = 0; i < kBackgroundMax; ++i) w.delays(FUSE_READ);
