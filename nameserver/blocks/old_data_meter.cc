@@ -105,6 +105,11 @@ bool OldDataMeter::readHistory(meta::Store& store, Page& page) {
 
 void OldDataMeter::addBlock(meta::Store& store, const meta::RowRecord& row, Page& page) {
   if (running_.counted.contains(row.block)) return;
+  if (meta::hasTooManyClaims(store, row.block)) {  // its upper bound stays uncorrected
+    running_.counted.insert(row.block);
+    page.records += meta::kClaimsPerStepMax;
+    return;
+  }
   auto claims = meta::claimsOn(store, row.block);
   if (claims.empty()) return;
   page.records += claims.size() - 1;

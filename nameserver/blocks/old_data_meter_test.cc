@@ -140,6 +140,18 @@ TEST(OldDataMeter, AScanOfManyStepsMissesNothing) {
   w.compare();
 }
 
+TEST(OldDataMeter, PassesOverABlockWithVeryManyUsers) {
+  constexpr uint64_t kBytes = MeteredWorld::kBytes;
+  MeteredWorld w;
+  auto original = w.newFile(), copies = w.newFile();
+  w.rewrite(original, 0);
+  for (uint64_t row = 0; row < meta::kClaimsPerStepMax; ++row)
+    ASSERT_EQ(w.clone(original, 0, 1, copies, row, (row + 1) * kBytes).err, Errno::OK);
+  w.reap(w.unlink(kRootInode.value, w.names[original]).ino);
+  w.measure();
+  EXPECT_EQ(w.meter.ofHistory(kBytes), kBytes);
+}
+
 TEST(OldDataMeter, AsksAgainAfterAStoreWasDown) {
   SimRandom random(1);
   MeteredWorld w;

@@ -47,7 +47,7 @@ class SharingSearch {
         if (fresh.none()) continue;
         seen_[other] |= fresh;
         frontier_[other] |= fresh;
-        if (!known.contains(other)) {
+        if (!known.contains(other) && !meta::hasTooManyClaims(store, other)) {
           auto claims = meta::claimsOn(store, other);
           known[other] = {claims, meta::endInSnapshots(store, other, claims)};
         }

@@ -6,6 +6,10 @@
 
 namespace dfs::meta {
 
+bool hasTooManyClaims(Store& store, BlockId block) {
+  return store.count(Table::BLOCK, key(block.value), kClaimsPerStepMax + 1) > kClaimsPerStepMax;
+}
+
 std::vector<BlockClaim> claimsOn(Store& store, BlockId block) {
   std::vector<BlockClaim> claims;
   auto prefix = key(block.value);

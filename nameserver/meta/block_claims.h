@@ -27,6 +27,8 @@ struct BlockClaim {
   }
 };
 
+inline constexpr uint32_t kClaimsPerStepMax = 16384;
+bool hasTooManyClaims(Store& store, BlockId block);  // to read them in one step of the loop
 std::vector<BlockClaim> claimsOn(Store& store, BlockId block);
 // One for each row or pre-image that names it, the greatest user first.
 uint32_t endInSnapshots(Store& store, BlockId block, const std::vector<BlockClaim>& claims);
