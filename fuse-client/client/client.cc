@@ -404,6 +404,7 @@ kj::Promise<Outcome<Vfs::Opened>> Client::openPermitted(InodeId ino, int flags, 
 bool Client::isContended(InodeId ino) {
   auto* file = files_.findActive(ino);
   if (file == nullptr) return true;  // it is in history, where its users are not known
+  if (file->directWrites().isUnderWay()) return true;  // its other parts must follow at once (V10)
   return file->kernel().waitsForKernel() || files_.hasSeveralUsers(*file) ||
          (file->lease().recalled() && file->appends().expectsRest());
 }

@@ -50,6 +50,7 @@ class DirectWrites {
     bool succeeded_ = false;
   };
 
+  bool isUnderWay() const { return last_.get() != nullptr && last_->underWay > 0; }
   kj::Maybe<kj::Own<Growth>> takeFailed(FileHandle handle, int32_t tid);
   // If the last call was that thread's, through that handle, and failed.
 

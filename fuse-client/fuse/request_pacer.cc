@@ -86,17 +86,16 @@ Task<void> RequestPacer::poll() {
   while (!delayed_.empty()) {
     co_await timer_.afterDelay(DelayPolicy::kDelayMsMin * kj::MILLISECONDS);
     std::list<Delayed> due;
-    std::set<uint64_t> withWaitingWrite;  // nodes; their later writes stay behind it
+    std::set<uint64_t> withWaitingWrite;  // nodes; their writes may be parts of one call (V10)
+    for (auto& one : delayed_) {
+      policy_.stillDelayed(one.request.node);
+      if (one.request.opcode == FUSE_WRITE && !isDue(one)) withWaitingWrite.insert(one.request.node);
+    }
     for (auto next = delayed_.begin(); next != delayed_.end();) {
       auto one = next++;
-      policy_.stillDelayed(one->request.node);
       bool isWrite = one->request.opcode == FUSE_WRITE;
-      if (isWrite && withWaitingWrite.contains(one->request.node)) continue;
-      if (isDue(*one)) {
+      if (isWrite ? !withWaitingWrite.contains(one->request.node) : isDue(*one))
         due.splice(due.end(), delayed_, one);
-      } else if (isWrite) {
-        withWaitingWrite.insert(one->request.node);
-      }
     }
     resume(kj::mv(due));
   }

@@ -128,6 +128,15 @@ TEST(RequestPacer, NoPartOfAnAppendOvertakesAnother) {
   EXPECT_EQ(w.resumed.size(), 2);
 }
 
+TEST(RequestPacer, TheDelayedWritesOfAFileGoOnTogether) {
+  PacedWorld w;
+  EXPECT_TRUE(w.delays(FUSE_WRITE));
+  w.resumedAfter(100);
+  EXPECT_TRUE(w.delays(FUSE_WRITE));
+  EXPECT_EQ(w.resumedAfter(950), 0);
+  EXPECT_EQ(w.resumedAfter(50), 2);
+}
+
 TEST(RequestPacer, LeavesMostBackgroundSlotsToOthers) {
   PacedWorld w;
   for (uint32_t i = 0; i < kBackgroundMax; ++i) w.delays(FUSE_READ);
