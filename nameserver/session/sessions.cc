@@ -212,8 +212,6 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE(appliedRequests, AppliedRequests, recovery_)
   DFS_ROUTE(lookup, Lookup, reads_)
   DFS_ROUTE(getattr, Getattr, reads_)
-  DFS_ROUTE(readdir, Readdir, reads_)
-  DFS_ROUTE(listTrees, ListTrees, reads_)
   DFS_ROUTE(readlink, Readlink, reads_)
   DFS_ROUTE(getxattr, Getxattr, reads_)
   DFS_ROUTE(listxattr, Listxattr, reads_)
@@ -258,6 +256,16 @@ class Sessions::SessionRouter final : public schema::Session::Server {
 #undef DFS_ROUTE
 #undef DFS_ROUTE_CONFIRMED
 
+  kj::Promise<void> readdir(ReaddirContext context) override {
+    return route(context, [this](auto params, auto results) {
+      return owner_->get().reads_.readdir(caller_, params, results, listingMax());
+    });
+  }
+  kj::Promise<void> listTrees(ListTreesContext context) override {
+    return route(context, [this](auto params, auto results) {
+      return owner_->get().reads_.listTrees(caller_, params, results, listingMax());
+    });
+  }
   kj::Promise<void> end(EndContext context) override {
     auto& owner = owner_->get();
     return owner.calls_.wrap(replyWith(context.getResults(), owner.lifecycle_.end(caller_)));
@@ -265,6 +273,10 @@ class Sessions::SessionRouter final : public schema::Session::Server {
 
  private:
   enum class CallKind { ORDINARY, RENEWAL, LOCK };
+
+  uint32_t listingMax() {
+    return owner_->get().fairQueue_.listingMax(caller_.session);
+  }
 
   template <typename Context, typename Handle>
   kj::Promise<void> route(Context context, Handle handle) {
@@ -313,14 +325,14 @@ class Sessions::SessionRouter final : public schema::Session::Server {
       return Errno::OVERLOADED;
     if (kind == CallKind::RENEWAL) owner.table_.extendCacheRight(session.id, kMemoryPeriodMs);
     bool isCharged = kind != CallKind::RENEWAL;
-    if (isCharged) owner.fairQueue_.charge(session.id, FairQueue::kCallWork);
+    if (isCharged) owner.fairQueue_.callBegan(session.id);
     auto handled = handle(session);
     if (kind != CallKind::RENEWAL)
       handled = afterHoldersCommitted(kj::mv(handled), owner.holders_, session.id);
     inFlight += 1;  // a session's calls are cancelled before it leaves the table
     auto ended = kj::defer([&inFlight, &owner, id = session.id, isCharged]() {
       inFlight -= 1;
-      if (isCharged) owner.fairQueue_.charge(id, 0);
+      if (isCharged) owner.fairQueue_.callEnded(id);
     });
     return session.canceler.wrap(handled.attach(kj::mv(ended)));
   }

@@ -153,7 +153,7 @@ struct FairRace : SlowLeader {
 };
 
 TEST(SlowLeader, AUserWorksBesideTenMachinesThatRunFind) {
-  FairRace c(500);
+  FairRace c(350);
   c.expectFair([&c](uint32_t i) { return c.walk(i, c.tree); });
 }
 

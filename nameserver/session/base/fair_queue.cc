@@ -10,9 +10,10 @@ constexpr uint64_t kRunningWorkMax = 512;        // small calls run side by side
 constexpr auto kTurnMax = 5 * kj::MILLISECONDS;  // a call that takes longer is probably blocked
 // A program makes its calls one after another, so the next is expected within this time.
 constexpr auto kNextCallWithin = 2 * kj::MILLISECONDS;
+constexpr auto kCallEndsWithin = 10 * kj::MILLISECONDS;
 constexpr auto kPauseMax = 20 * kj::MILLISECONDS;
 constexpr int64_t kPauseShare = 3;
-constexpr uint32_t kContendedBatchMax = 128;
+constexpr uint32_t kContendedBatchMax = 64, kContendedListingMax = 192;
 
 }  // namespace
 
@@ -20,15 +21,21 @@ bool FairQueue::isBusy(const Account& account) const {
   return account.repaid > timer_.now() + kAllowanceTime;
 }
 
+void FairQueue::callBegan(SessionId id) {
+  charge(id, kCallWork);
+  if (!isBusy(accounts_[id])) pausedUntil_ = timer_.now() + kCallEndsWithin;
+}
+
+void FairQueue::callEnded(SessionId id) {
+  if (!isBusy(accounts_[id])) pausedUntil_ = timer_.now() + kNextCallWithin;
+}
+
 void FairQueue::charge(SessionId id, uint64_t work) {
   auto now = timer_.now();
   auto& account = accounts_[id];
   account.repaid =
       kj::min(kj::max(account.repaid, now) + work * kRepaymentPerWork, now + 2 * kAllowanceTime);
-  if (!isBusy(account)) {
-    pausedUntil_ = now + kNextCallWithin;
-    return;
-  }
+  if (!isBusy(account)) return;
   if (lastBusy_ && lastBusy_ != id) contendedUntil_ = lastBusyAt_ + kContentionLasts;
   lastBusy_ = id;
   lastBusyAt_ = now;
@@ -41,6 +48,10 @@ void FairQueue::chargeListing(SessionId id, uint64_t entries) {
 
 bool FairQueue::mustWait(SessionId id) {
   return timer_.now() < contendedUntil_ && isBusy(accounts_[id]);
+}
+
+uint32_t FairQueue::listingMax(SessionId id) {
+  return mustWait(id) ? kContendedListingMax : UINT32_MAX;
 }
 
 uint32_t FairQueue::batchMax(SessionId id) {
@@ -65,9 +76,11 @@ Task<void> FairQueue::run() {
   for (;;) {
     while (waiting_.empty()) co_await changed_.next();
     co_await awaitRoom();
-    co_await timer_.afterDelay(0 * kj::MILLISECONDS);  // the loop reads the network first
+    co_await timer_.afterDelay(0 * kj::MILLISECONDS);  // the loop reads the network first,
+    auto dispatched = kj::evalLast([]() {});           // and starts the calls that it has found
+    co_await kj::mv(dispatched);
     co_await pauseForOthers();
-    while (!waiting_.empty() && runningWork_ < kRunningWorkMax) startNext();
+    startNext();
   }
 }
 
@@ -88,7 +101,7 @@ Task<void> FairQueue::pauseForOthers() {
   auto left = kPauseMax - (pausesRepaid_ - began) / kPauseShare;
   if (left < kNextCallWithin) co_return;
   while (timer_.now() < kj::min(pausedUntil_, began + left))
-    co_await timer_.atTime(kj::min(pausedUntil_, began + left));
+    co_await timer_.afterDelay(kj::MILLISECONDS);
   pausesRepaid_ += (timer_.now() - began) * kPauseShare;
 }
 

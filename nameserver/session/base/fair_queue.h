@@ -30,7 +30,9 @@ class FairQueue {
   Task<void> run();  // the owner runs it once
   void tick();       // forgets idle sessions
 
-  void charge(SessionId id, uint64_t work);  // when any call begins, and when it ends
+  void callBegan(SessionId id);
+  void callEnded(SessionId id);
+  void charge(SessionId id, uint64_t work);  // beyond that of any call
   void chargeListing(SessionId id, uint64_t entries);
   bool mustWait(SessionId id);
 
@@ -40,6 +42,7 @@ class FairQueue {
   kj::Promise<Turn> turn(SessionId id, uint64_t work);  // dropping the promise leaves the queue
   kj::Promise<Turn> listingTurn(SessionId id);          // expects as much as its last listing had
   uint32_t batchMax(SessionId id);                      // as in Session.applyInOrder
+  uint32_t listingMax(SessionId id);                    // entries after which a reply should end
 
  private:
   struct Account {

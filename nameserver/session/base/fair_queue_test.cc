@@ -70,7 +70,7 @@ TEST(FairQueue, PausesForOtherSessionsButForAThirdOfTheTimeAtMost) {
   FairWorld w;
   kj::Promise<void> caller = w.callForever(1, 1000);
   for (uint64_t ms = 0; ms < 1000; ++ms) {
-    w.queue.charge(SessionId(100 + ms), FairQueue::kCallWork);
+    w.queue.callBegan(SessionId(100 + ms));
     w.pass(1);
     if (ms == 15) EXPECT_EQ(w.done[1], 0U);
   }

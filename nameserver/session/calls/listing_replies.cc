@@ -9,10 +9,11 @@
 namespace dfs {
 
 Errno ListingReplies::putPage(SessionId id, Rpc::ReaddirParams::Reader params,
-                              Rpc::ReaddirResults::Builder to) {
+                              Rpc::ReaddirResults::Builder to, uint32_t preferredMax) {
   InodeId ino(params.getIno());
   auto max = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
   if (max == 0) max = kDirEntriesPerAnswerMax;
+  if (params.getAttrs() && !params.getAttrsOnlyAtEnd()) max = std::min(max, preferredMax);
   auto directory = queries_.getattr(ino);
   auto entries = queries_.readdir(ino, params.getCookie(), max);
   if (!entries.ok() || !directory.ok()) return entries.err();
@@ -26,7 +27,7 @@ Errno ListingReplies::putPage(SessionId id, Rpc::ReaddirParams::Reader params,
 }
 
 Errno ListingReplies::putTrees(SessionId id, Rpc::ListTreesParams::Reader params,
-                               Rpc::ListTreesResults::Builder to) {
+                               Rpc::ListTreesResults::Builder to, uint32_t preferredMax) {
   size_t room = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
   auto trees = params.getTrees();
   if (trees.size() > room) return Errno::INVAL;
@@ -39,7 +40,8 @@ Errno ListingReplies::putTrees(SessionId id, Rpc::ListTreesParams::Reader params
   std::set<InodeId> seen;
   std::vector<Directory> chosen;
   Walks walks;
-  while (!stack.empty() && room > 0 && afford(walks, stack.back().ino)) {
+  auto unusedRoom = room - std::min<size_t>(room, preferredMax);
+  while (!stack.empty() && room > unusedRoom && afford(walks, stack.back().ino)) {
     auto next = stack.back();
     stack.pop_back();
     if (!seen.insert(next.ino).second) continue;

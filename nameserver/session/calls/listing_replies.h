@@ -25,10 +25,12 @@ class ListingReplies {
       : queries_(queries), leases_(leases), caches_(caches), grants_(grants) {}
   KJ_DISALLOW_COPY(ListingReplies);
 
-  Errno putPage(SessionId id, Rpc::ReaddirParams::Reader params, Rpc::ReaddirResults::Builder to);
+  // preferredMax: entries after which the reply ends, if the client loses nothing by that.
+  Errno putPage(SessionId id, Rpc::ReaddirParams::Reader params, Rpc::ReaddirResults::Builder to,
+                uint32_t preferredMax);
   // REQUIRES: no other session holds the directory, and this one may read it.
   Errno putTrees(SessionId id, Rpc::ListTreesParams::Reader params,
-                 Rpc::ListTreesResults::Builder to);
+                 Rpc::ListTreesResults::Builder to, uint32_t preferredMax);
   void addParentIfSmall(SessionId id, Rpc::LookupParams::Reader params,
                         Rpc::LookupResults::Builder to);
 

@@ -100,20 +100,21 @@ Task<Errno> MetadataReads::getattr(CallOrigin caller, Rpc::GetattrParams::Reader
 }
 
 Task<Errno> MetadataReads::readdir(CallOrigin caller, Rpc::ReaddirParams::Reader params,
-                                   Rpc::ReaddirResults::Builder results) {
+                                   Rpc::ReaddirResults::Builder results, uint32_t preferredMax) {
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
   auto hold = co_await leases_.use(ino, caller.session);
   co_await confirmQuery(replicator_, params);
   if (auto err = mayRead(caller, ino, Aspect::CONTENTS); err != Errno::OK) co_return err;
-  co_return listings_.putPage(caller.session, params, results);
+  co_return listings_.putPage(caller.session, params, results, preferredMax);
 }
 
 Task<Errno> MetadataReads::listTrees(CallOrigin caller, Rpc::ListTreesParams::Reader params,
-                                     Rpc::ListTreesResults::Builder results) {
+                                     Rpc::ListTreesResults::Builder results,
+                                     uint32_t preferredMax) {
   co_await grace_.admit(caller);
   co_await confirmQuery(replicator_, params);
-  co_return listings_.putTrees(caller.session, params, results);
+  co_return listings_.putTrees(caller.session, params, results, preferredMax);
 }
 
 Task<Errno> MetadataReads::readlink(CallOrigin caller, Rpc::ReadlinkParams::Reader params,

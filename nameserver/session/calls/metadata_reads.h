@@ -33,9 +33,10 @@ class MetadataReads {
   Task<Errno> getattr(CallOrigin caller, Rpc::GetattrParams::Reader params,
                       Rpc::GetattrResults::Builder results);
   Task<Errno> readdir(CallOrigin caller, Rpc::ReaddirParams::Reader params,
-                      Rpc::ReaddirResults::Builder results);
+                      Rpc::ReaddirResults::Builder results, uint32_t preferredMax = UINT32_MAX);
   Task<Errno> listTrees(CallOrigin caller, Rpc::ListTreesParams::Reader params,
-                        Rpc::ListTreesResults::Builder results);  // recalls nothing
+                        Rpc::ListTreesResults::Builder results,
+                        uint32_t preferredMax = UINT32_MAX);  // recalls nothing
   Task<Errno> readlink(CallOrigin caller, Rpc::ReadlinkParams::Reader params,
                        Rpc::ReadlinkResults::Builder results);
   Task<Errno> getxattr(CallOrigin caller, Rpc::GetxattrParams::Reader params,
