@@ -6,6 +6,8 @@
 #include "tests/sim/world/world.h"
 #include "tests/support/nameserver/test_world.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 

@@ -1,6 +1,7 @@
 #include "nameserver/blocks/unit_sharing.h"
 
 #include "common/async/retry.h"
+#include "common/async/waiting.h"
 #include "nameserver/cluster/store_blocks.h"
 
 namespace dfs {

@@ -13,7 +13,7 @@ struct BlockUser {
   // Data counts for the greatest of its users.
   enum Class { SNAPSHOT, HISTORY, CURRENT } of;
   uint64_t id;  // of the snapshot or inode
-  auto operator<=>(const BlockUser&) const = default;
+  auto operator<=>(const BlockUser&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct BlockClaim {
