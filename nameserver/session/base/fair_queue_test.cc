@@ -3,6 +3,7 @@
 #include "tests/sim/world/world.h"
 
 #include <gtest/gtest.h>
+#include <kj/vector.h>
 
 namespace dfs {
 namespace {
