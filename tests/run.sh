@@ -59,8 +59,7 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of each ki
   local program="MALLOC_CONF=$memory timeout 2400 build/$1/tests/dfs_sim_test --gtest_brief=1"
   local left_out='Simulator.*UnderFaults'
   [ "$1" != asan ] || left_out='Simulator.*' # whole seeds by name: the release build runs them ten times as fast
-  pieces=$(nproc)
-  [ "$1" != asan ] || pieces=16 # half an hour of CPU in all, perhaps at idle priority
+  pieces=16 # each must end within its time limit on a slow machine, perhaps at idle priority
   {
     for ((piece = 0; piece < pieces; ++piece)); do
       printf '%s simulator, histories %s\tGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s %s --gtest_filter=-%s\n' \
