@@ -35,24 +35,25 @@ costs() { python3 "$ROOT/costs.py" "$1" || fail "too many calls"; }
 
 mkdir "$M1/d" "$M1/d/sub" "$M1/shared"
 setfacl -d -m g:50:rwx "$M1/shared"
+# A row closely follows the one that makes its files: a lease that is unused for 30 s is returned, and the next use is a call.
 costs "$M1" <<'C'
 0 0 mkdir $M/d/d$i
-0 1 echo text > $M/d/f$i
+0 0 rmdir $M/d/d$i
 0 0 touch $M/d/t$i
-0 0 stat $M/d/f$i
-0 0 test ! -e $M/d/none$i
-0 1 cat $M/d/f$i
-0 0 chmod 600 $M/d/f$i
-0 0 ln -s target$i $M/d/l$i
-0 0 readlink $M/d/l$i
-0 1 dd if=/dev/zero of=$M/d/w$i bs=3000 count=10 status=none
-12 30 mkdir $M/e$i; for j in {1..60}; do echo $j > $M/e$i/$j; done
 0 0 mv $M/d/t$i $M/d/u$i
 0 0 mv $M/d/u$i $M/d/sub/
 0 0 mv $M/d/sub/u$i $M/d/
-0 1 echo text > $M/shared/f$i; chmod 640 $M/shared/f$i
-0 0 rmdir $M/d/d$i
 0 0 rm $M/d/u$i
+0 0 ln -s target$i $M/d/l$i
+0 0 readlink $M/d/l$i
+0 0 test ! -e $M/d/none$i
+0 1 echo text > $M/d/f$i
+0 0 stat $M/d/f$i
+0 1 cat $M/d/f$i
+0 0 chmod 600 $M/d/f$i
+0 1 echo text > $M/shared/f$i; chmod 640 $M/shared/f$i
+0 1 dd if=/dev/zero of=$M/d/w$i bs=3000 count=10 status=none
+12 30 mkdir $M/e$i; for j in {1..60}; do echo $j > $M/e$i/$j; done
 C
 sqlite3 "$M1/d/db" 'create table t (x); insert into t values (1)'
 costs "$M1" <<'C'
