@@ -12,7 +12,7 @@ namespace {
 constexpr LoadCounts kOperationDebt{.operations = 1};
 constexpr uint64_t kPacedNodeIdleMs = 5'000;
 constexpr uint64_t kReachLockMs = 100;     // from a reply until its caller waits for the inode lock
-constexpr uint64_t kUnsettledMsMax = 100;  // while the kernel may still have earlier attributes
+constexpr uint64_t kUnsettledMsMax = 100;  // while the kernel may still use earlier replies
 
 }  // namespace
 
@@ -76,13 +76,12 @@ std::optional<RequestDelay> DelayPolicy::underFileLock(const PacedRequest& reque
   if (!vfs_.throttle()->limits(request.uid, kinds)) return std::nullopt;
   auto& node = use(request.node);
   node.moved += kinds;
-  auto delay = forDebt(request, kinds, kRiskyMsMax);
-  if (request.opcode != FUSE_READ) {
-    node.isNameUncached = true;
-  } else if (delay && !node.uncachedSinceMs) {
-    node.uncachedSinceMs =
-        nowMs();  // they expire by themselves: only KernelFile invalidates a file
-  }
+  bool reads = request.opcode == FUSE_READ;
+  if (!reads && !node.nameExpiresMs) node.nameExpiresMs = nowMs() + kMemoryMs;
+  bool seesWaiters = reads || nowMs() >= node.nameExpiresMs;
+  auto delay = forDebt(request, kinds, seesWaiters ? kRiskyMsMax : kUnsettledMsMax);
+  // Its attributes expire by themselves: only KernelFile invalidates a file.
+  if (reads && delay && !node.uncachedSinceMs) node.uncachedSinceMs = nowMs();
   if (!delay || isNeeded(request.node)) return std::nullopt;
   delay->locksFile = true;
   return delay;
@@ -141,7 +140,7 @@ bool DelayPolicy::isNeeded(uint64_t file) {
 void DelayPolicy::created(uint64_t file, uint32_t uid) {
   auto* throttle = vfs_.throttle();
   if (throttle != nullptr && throttle->limits(uid, {.bytesWritten = 1}))
-    use(file).isNameUncached = true;
+    use(file).nameExpiresMs = nowMs();
 }
 
 void DelayPolicy::found(uint64_t node, int32_t tid) {
@@ -156,7 +155,7 @@ bool DelayPolicy::mayCacheAttributes(uint64_t node) const {
 
 bool DelayPolicy::mayCacheName(uint64_t node) const {
   auto at = nodes_.find(node);
-  return at == nodes_.end() || !at->second.isNameUncached;
+  return at == nodes_.end() || !at->second.nameExpiresMs;
 }
 
 void DelayPolicy::stillDelayed(uint64_t node) {

@@ -55,7 +55,7 @@ class DelayPolicy {
     // One that a limited user works on.
     uint64_t usedMs = 0;
     std::optional<uint64_t> uncachedSinceMs;  // its attributes, so that calls begin with a GETATTR
-    bool isNameUncached = false;              // so that a LOOKUP announces who needs its lock
+    std::optional<uint64_t> nameExpiresMs;    // from then on a LOOKUP announces who needs its lock
     uint64_t neededUntilMs = 0;
     LoadCounts moved;  // the kinds that a close pays for
     bool hasLocks = false;

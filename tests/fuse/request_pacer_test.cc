@@ -107,8 +107,20 @@ TEST(RequestPacer, AWriteGoesOnWhenSomebodyNeedsItsFile) {
   EXPECT_TRUE(w.delays(FUSE_FLUSH));
 }
 
+TEST(RequestPacer, AWriteWaitsBrieflyWhileOthersCanLockItsFileWithoutALookup) {
+  PacedWorld w;
+  for (size_t writes = 1; writes <= kMemoryMs / 100; ++writes) {
+    EXPECT_TRUE(w.delays(FUSE_WRITE));
+    EXPECT_EQ(w.resumedAfter(100), writes);
+  }
+  w.resumed.clear();
+  EXPECT_TRUE(w.delays(FUSE_WRITE));
+  EXPECT_EQ(w.resumedAfter(900), 0);
+}
+
 TEST(RequestPacer, NoPartOfAnAppendOvertakesAnother) {
   PacedWorld w;
+  w.pacer.policy().created(w.kNode, w.kLimited);
   fuse_write_in part{};
   part.flags = O_RDWR | O_APPEND | O_DIRECT;
   for (size_t i = 0; i < RequestPacer::kBackgroundSlotsMax; ++i)
@@ -130,6 +142,7 @@ TEST(RequestPacer, NoPartOfAnAppendOvertakesAnother) {
 
 TEST(RequestPacer, TheDelayedWritesOfAFileGoOnTogether) {
   PacedWorld w;
+  w.pacer.policy().created(w.kNode, w.kLimited);
   EXPECT_TRUE(w.delays(FUSE_WRITE));
   w.resumedAfter(100);
   EXPECT_TRUE(w.delays(FUSE_WRITE));
