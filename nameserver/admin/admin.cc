@@ -14,6 +14,7 @@ namespace {
 constexpr uint32_t kPathsMax = 4096;
 constexpr uint32_t kLocksAskedMax = 512;  // of several inodes
 constexpr uint32_t kLocksOfOneMax = 2048;
+constexpr auto kFirstLoadReports = 2 * kj::SECONDS;  // until then a new leader sees an idle cluster
 
 }  // namespace
 
@@ -260,6 +261,7 @@ Task<void> Admin::settle(Ctx<schema::Admin::SettleParams, schema::Admin::SettleR
 }
 
 Task<void> Admin::load(Ctx<schema::Admin::LoadParams, schema::Admin::LoadResults> context) {
+  co_await env_.clock.timer().atTime(began_ + kFirstLoadReports);
   co_await replicator_.confirm();
   auto report = sessions_.reports().load();
   report.limits = sessions_.loadLimits();

@@ -87,6 +87,7 @@ class Admin {
   BlockScan& blocks_;
   Backups& backups_;
   const AdminOptions options_;
+  const kj::TimePoint began_ = env_.clock.timer().now();
   FifoLock statusTurn_;
   std::map<std::string, uint64_t> firstSaidMs_;  // of the sentences that name no time of their own
   std::map<const Dump*, kj::Own<DumpWriter>> dumps_;

@@ -21,7 +21,10 @@ Task<void> Admin::breakLocks(
 
   auto action = "break the lock of process " + std::to_string(holder.pid);
   if (named.getUid() != kUnknownUid) action += " of uid " + std::to_string(named.getUid());
-  KJ_IF_MAYBE(info, queries_.session(session)) action += " at " + info->host;
+  KJ_IF_MAYBE(info, queries_.session(session)) {
+    auto machine = queries_.access().machine(info->machine);  // a host name is only a claim
+    action += " at " + (machine ? machine->name : info->host);
+  }
   auto paths = queries_.paths(holder.ino);
   action += " on " + (paths.ok() && !paths->empty() ? paths->front()
                                                     : "inode " + std::to_string(holder.ino.value));

@@ -87,8 +87,8 @@ void addTop(Tool& tool) {
   verb->add_flag("--json", asked->json, "Print each report as one line of JSON");
   verb->footer(
       "On a terminal it refreshes every second until Ctrl-C; otherwise it prints one report.\n"
-      "OPS/S counts all requests of programs but reads and writes, CALLS/S those that reach the\n"
-      "name server. `dfs limit set` slows a user or a machine down.\n"
+      "OPS/S counts all requests of programs but reads and writes, CALLS/S (--by machine) those\n"
+      "that reach the name server. `dfs limit set` slows a user or a machine down.\n"
       "Example:\n"
       "  dfs top\n"
       "  dfs top --by user --json");

@@ -143,7 +143,9 @@ std::string whyRuleIsDenied(const FileOptions& options, const KeepRule& old) {
     return "only an administrator, on an unrestricted machine, can enforce a rule or change an "
            "enforced one" +
            above;
-  if (old.enforcedAbove) return "only its owner sets what is kept" + above;
+  if (old.enforcedAbove)
+    return "a directory above has an enforced rule: the owner can keep less than that, and only "
+           "an administrator more, with --enforce";
   return "only its owner sets what is kept; in a cluster that keeps nothing yet, only the owner of "
          "the root";
 }
@@ -175,7 +177,8 @@ Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand,
   if (set.err() == Errno::NOT_SUP && options.enforce) {
     failCommand(kExitFailed, operand.given +
                                  ": the rule is not enforced; upgrade the name servers, run `dfs "
-                                 "upgrade finalize`, and repeat this command");
+                                 "upgrade finalize`, and repeat this command. Name servers before "
+                                 "0.9.0 have set it as an ordinary rule: see `dfs keep`");
   }
   if (set.err() == Errno::INVAL && options.inherit) {
     failCommand(kExitUsage,

@@ -67,6 +67,7 @@ breaks db
 ends_with 0 'is not locked' ask locks --break /work/db --yes
 grep -aqE 'audit: .* uid 0, outcome (ok|timedOut): break the lock of process [0-9]+ of uid 1501 at .* on /work/db' "$ROOT"/c/log/* ||
   fail "no audit line"
+grep -aq 'break the lock .* at restricted on /work/job' "$ROOT"/c/log/* || fail "the audit line does not name the holder's key"
 for file in db job; do echo fresh | dd of="$M2/work/$file" conv=notrunc,fsync status=none; done
 equal "$(cat "$M1/work/db")" fresh # its former holder can now reach this page
 
