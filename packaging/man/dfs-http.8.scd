@@ -193,7 +193,8 @@ POST /.dfs/login, POST /.dfs/logout
 POST /.dfs/tokens
 	Create a token (201). The optional fields are label (64 bytes), path (within the caller's directory), for (like 90d), and write, history
 	and admin (yes or no). What is omitted is inherited, except admin. More than the caller's token has is 403. A token from
-	*dfs token create* may have 100 descendants, four levels deep (409); expired ones make room.
+	*dfs token create* may have four levels of descendants with 100 on each, and any other token 10 on each level below it (409).
+	Expired ones make room.
 
 GET /.dfs/tokens, DELETE /.dfs/tokens/_ID_
 	List the caller's token and its descendants, and revoke one with its own descendants. A read-only token cannot revoke itself.

@@ -125,19 +125,22 @@ bool isTokenOf(const Identity& identity, const std::string& user, const std::set
 Task<void> revokeSome(State& state, const Caller& self, const TokenArguments& a) {
   auto tokens = co_await listTokens(state);
   auto uids = a.user.empty() ? std::set<uint32_t>() : uidsOf(a.user, tokens);
-  bool found = false;
+  std::set<std::string> hashes;
+  std::string report;
   for (auto& token : tokens) {
     bool meant = a.user.empty() ? tokenId(token.hash) == a.word || token.hash == tokenHash(a.word)
                                 : isTokenOf(token.identity, a.user, uids);
     if (!meant || !isOwnedBy(token.identity, self)) continue;
-    co_await revokeToken(state, token.hash, self.uid);
-    std::cout << "revoked " << tokenId(token.hash) << " of " << shown(token.identity.user) << "\n";
-    found = true;
+    hashes.insert(token.hash);
+    report += "revoked " + tokenId(token.hash) + " of " + shown(token.identity.user) + "\n";
   }
-  if (found) co_return;
-  failCommand(kExitNotFound, a.user.empty()
-                                 ? "there is no such token; `dfs token ls` lists their ids"
-                                 : a.user + " has no token; `dfs token ls` lists their users");
+  if (hashes.empty()) {
+    failCommand(kExitNotFound, a.user.empty()
+                                   ? "there is no such token; `dfs token ls` lists their ids"
+                                   : a.user + " has no token; `dfs token ls` lists their users");
+  }
+  co_await revokeTokens(state, kj::mv(hashes), self.uid);
+  std::cout << report;
 }
 
 void sortRevokeWords(TokenArguments& a, Where& where) {

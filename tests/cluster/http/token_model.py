@@ -75,6 +75,11 @@ class Model:
                  f'--for={hours}h': hours != NEVER}
         self.tokens.append(Token(dfs_token('create', chance.choice(['1501:1501', '1502:1502']), *filter(flags.get, flags)), rights, hours))
 
+    def is_full(self, parent):
+        level = [one for one in self.tokens if one.valid() and len(one.chain()) == len(parent.chain()) + 1]
+        return len(parent.chain()) == 5 or any(sum(above in one.chain() for one in level) >= (10 if above.parent else 100)
+                                               for above in parent.chain())
+
     def derive(self, token, secret):
         form = {right: chance.choice(['', '', '', 'yes', 'no']) for right in ('write', 'history', 'admin')}
         rights = {right for right, word in form.items() if word == 'yes' or (not word and right in token.rights - {'admin'})}
@@ -82,7 +87,7 @@ class Model:
         if chance.random() < 0.4:
             hours = self.lifetimes.pop()
             form['for'] = f'{hours}h'
-        errors = {403: not rights <= token.rights or hours > token.hours, 400: 'admin' in rights and down, 409: len(token.chain()) == 5}
+        errors = {403: not rights <= token.rights or hours > token.hours, 400: 'admin' in rights and down, 409: self.is_full(token)}
         response = expect(set(filter(errors.get, errors)) or {201}, secret, 'POST', '/.dfs/tokens', path='d' * down, **form)
         if response.status == 201:
             self.tokens.append(Token(json.loads(response.body)['token'], rights, hours, token.level + down, token))
@@ -134,6 +139,14 @@ class Model:
             expect({401}, cookie, 'GET', '/')
 
 
+def create_many(parent, attempts, room):
+    with ThreadPoolExecutor(3) as pool:
+        responses = pool.map(lambda _: expect({201, 409}, parent, 'POST', '/.dfs/tokens'), range(attempts))
+    secrets = [json.loads(one.body)['token'] for one in responses if one.status == 201]
+    assert len(secrets) == room, (len(secrets), room)
+    return secrets
+
+
 def check_bounds():
     origin = dfs_token('create', '1503:1503')
     cookies = [log_in(origin) for _ in range(33)]
@@ -141,14 +154,19 @@ def check_bounds():
     brief = json.loads(expect({201}, origin, 'POST', '/.dfs/tokens?for=1s').body)['token']
     while send(brief, 'GET', '/level').status != 401:
         time.sleep(0.2)
-    last = origin
+    chain = [origin]
     for _ in range(4):
-        last = json.loads(expect({201}, last, 'POST', '/.dfs/tokens').body)['token']
-    expect({409}, last, 'POST', '/.dfs/tokens')
-    with ThreadPoolExecutor(3) as pool:
-        statuses = sorted(pool.map(lambda _: send(origin, 'POST', '/.dfs/tokens').status, range(100)))
-    assert statuses == [201] * 96 + [409] * 4, statuses
-    assert len(dfs_token('revoke', '--user', '1503').splitlines()) == 101
+        chain += create_many(chain[-1], 1, 1)
+    # The deepest first: no token uses up what its creator may create.
+    for level, room in (4, 0), (3, 9), (2, 9), (1, 9):
+        last = create_many(chain[level], room + 2, room)
+    create_many(last[0], 1, 0)  # that level of its branch is full
+    guests = create_many(origin, 103, 99)
+    for guest in guests[:9]:
+        create_many(guest, 11, 10)
+    create_many(guests[9], 1, 0)
+    assert len(dfs_token('revoke', '--user', '1503').splitlines()) == 1 + 100 + 100 + 10 + 10
+    assert not any('ids=1503' in os.readlink(record) for record in (MOUNT / '.dfs/tokens').iterdir())
 
 
 if __name__ == '__main__':

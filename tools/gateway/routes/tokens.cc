@@ -65,7 +65,8 @@ Task<Response> deleteToken(Call& call, std::string id) {
     refuse(403, "a read-only token cannot revoke itself; ask the person who created it");
   for (auto& token : tokens) {
     if (tokenId(token.hash) != id) continue;
-    co_await revokeToken(call.services.state, token.hash, call.identity.caller.uid);
+    std::set<std::string> hashes{token.hash};
+    co_await revokeTokens(call.services.state, kj::mv(hashes), call.identity.caller.uid);
     co_return Response(204);
   }
   refuse(404, "no such token was created with yours");

@@ -103,14 +103,24 @@ Token childToken(const Token& parent, const TokenRequest& wanted, int64_t nowSec
 }
 
 Task<void> makeRoomForToken(State& state, Token child) {
-  auto family = co_await listTokens(state);
-  std::erase_if(family, [&](auto& one) { return !one.descendsFrom(child.origin()); });
-  if (family.size() < kTokenDescendantsMax) co_return;
-  for (auto& one : family) {
-    if (one.hasExpired(child.created))
-      co_return co_await revokeToken(state, one.hash, child.identity.caller.uid);
+  auto level = co_await listTokens(state);
+  std::erase_if(level, [&](auto& one) { return one.ancestors.size() != child.ancestors.size(); });
+  // From the parent up: room below one ancestor is also room below those above it.
+  for (size_t i = child.ancestors.size(); i-- > 0;) {
+    size_t count = 0;
+    std::set<std::string> expired;
+    for (auto& one : level) {
+      if (one.ancestors[i] != child.ancestors[i]) continue;
+      ++count;
+      if (one.hasExpired(child.created)) expired.insert(one.hash);
+    }
+    if (count < (i == 0 ? kTokensPerLevelMax : kTokensPerBranchLevelMax)) continue;
+    if (!expired.empty())
+      co_return co_await revokeTokens(state, kj::mv(expired), child.identity.caller.uid);
+    if (i + 1 < child.ancestors.size())
+      refuse(409, "there are too many tokens at this level; use the token that created yours");
+    refuse(409, "your token has created " + std::to_string(count) + " tokens already; revoke some");
   }
-  refuse(409, "there are " + std::to_string(family.size()) + " tokens already; revoke some");
 }
 
 }  // namespace
@@ -174,14 +184,18 @@ Task<std::vector<Token>> listTokens(State& state) {
   co_return tokens;
 }
 
-Task<void> revokeToken(State& state, std::string hash, uint32_t byUid) {
-  co_await state.erase(Shelf::TOKENS, hash, byUid);
+Task<void> revokeTokens(State& state, std::set<std::string> hashes, uint32_t byUid) {
+  for (auto& hash : hashes) co_await state.erase(Shelf::TOKENS, hash, byUid);
   co_await state.sync();
-  auto deleted = co_await state.read(Shelf::ACCOUNTS, hash);
-  if (deleted) co_await state.erase(Shelf::ACCOUNTS, hash);
+  for (auto& hash : hashes) {
+    auto deleted = co_await state.read(Shelf::ACCOUNTS, hash);
+    if (deleted) co_await state.erase(Shelf::ACCOUNTS, hash);
+  }
   auto tokens = co_await storedTokens(state);
   for (auto& token : tokens) {
-    if (token.descendsFrom(hash)) co_await state.erase(Shelf::TOKENS, token.hash, byUid);
+    bool ends =
+        std::ranges::any_of(token.ancestors, [&](auto& one) { return hashes.contains(one); });
+    if (ends) co_await state.erase(Shelf::TOKENS, token.hash, byUid);
   }
 }
 

@@ -3,17 +3,21 @@
 //
 // Thread: the loop's. Errors: refusals.
 // Invariants:
-//   1. Nothing is cached here, so once revokeToken() has resolved no gateway finds the token.
+//   1. Nothing is cached here, so once revokeTokens() has resolved no gateway finds the token.
 //   2. A token that was created with another, its parent, is valid only while that one is, and has
 //      no directory, right or lifetime beyond it.
 
 #include "tools/gateway/state/identity.h"
 #include "tools/gateway/state/state.h"
 
+#include <set>
+
 namespace dfs::gateway {
 
 inline constexpr size_t kTokenAncestorsMax = 4;
-inline constexpr size_t kTokenDescendantsMax = 100;  // of one from `dfs token create`
+// Descendants are counted by level, so that a token cannot use up what its creator may create.
+inline constexpr size_t kTokensPerLevelMax = 100;       // below one from `dfs token create`
+inline constexpr size_t kTokensPerBranchLevelMax = 10;  // below any other
 inline constexpr size_t kTokenLabelBytesMax = 64;
 
 struct Token {
@@ -56,7 +60,8 @@ Task<std::string> deriveToken(State& state, Token parent, TokenRequest wanted, u
 Task<std::optional<Token>> findToken(State& state, std::string hash);  // only a valid one
 Task<std::vector<Token>> listTokens(State& state);
 // Oldest first; with expired ones, but without those that have a revoked ancestor.
-Task<void> revokeToken(State& state, std::string hash, uint32_t byUid);  // and its descendants
+Task<void> revokeTokens(State& state, std::set<std::string> hashes, uint32_t byUid);
+// And their descendants. Each call reads all tokens.
 Task<void> removeOrphanedTokens(State& state);
 // Descendants that an interrupted revocation, or one by an older program, has left behind.
 
