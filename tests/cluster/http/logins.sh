@@ -18,6 +18,8 @@ derive() { expect 201 /.dfs/tokens -d "$1" && jq -r .token body; }
 navigation=(-H 'Sec-Fetch-Mode: navigate' -H 'Sec-Fetch-Dest: document' -H 'Accept: text/html')
 
 say "cookies"
+with dfs-login=login_0123456789abcdef 303 /.dfs/logout -d ''
+[ ! -e "$M1/.dfs/logins" ] || fail "a logout without a login has written to the cluster"
 TOKEN='' expect 401 / && same "$(field www-authenticate)" 'Basic realm="DFS"'
 TOKEN='' expect 401 / "${navigation[@]}" && same "$(field www-authenticate)" ''
 TOKEN='' expect 401 '/?basic' "${navigation[@]}" && same "$(field www-authenticate)" 'Basic realm="DFS"'

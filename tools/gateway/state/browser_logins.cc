@@ -52,6 +52,9 @@ Task<std::string> beginLogin(State& state, std::string hashOfToken, uint64_t pat
 
 Task<void> endLogin(State& state, std::string secret) {
   if (!isLoginSecret(secret)) co_return;
+  // Anybody can send a made-up secret, which must cause no write.
+  auto login = co_await state.read(Shelf::LOGINS, loginRecordName(secret));
+  if (!login) co_return;
   co_await state.erase(Shelf::LOGINS, loginRecordName(secret));
   co_await state.sync();
 }
