@@ -8,6 +8,7 @@
 #include "common/program/metrics.h"
 #include "common/text/time_text.h"
 #include "tools/gateway/door.h"
+#include "tools/gateway/load_routes.h"
 #include "tools/gateway/login.h"
 #include "tools/gateway/page/account.h"
 #include "tools/gateway/router.h"
@@ -183,6 +184,9 @@ class RunningGateway final : public Gateway {
     request.slot = secret.empty() ? visitorSlot(request.peer)
                                   : users_.take(std::to_string(identity.caller.uid));
     identity.caller.umask = options_.umask;
+    // The way to any other directory counts by itself. No limit may delay its own removal.
+    if (identity.subtree.empty() && !(identity.admin && isLoadRoute(target.names)))
+      co_await chargeRequest(services_, identity.caller.uid);
     auto tree = co_await treeOf(host_, identity);
     auto at = snapNameAskedFor(target, env_.clock.wallTime());
     if (namesSnapshot(at) && identity.history) {

@@ -28,6 +28,7 @@ Task<std::string> logInByForm(Services& services, Request& request) {
   auto token = co_await readLoginToken(services, request);
   auto identity = co_await services.logins.identify(token);
   request.slot = services.connections.take(std::to_string(identity.caller.uid));
+  co_await chargeRequest(services, identity.caller.uid);
   kj::Promise<std::string> begun =
       beginLogin(services.state, tokenHash(token), services.patienceMs);
   auto explained = begun.catch_([](kj::Exception&& failure) -> std::string {

@@ -44,6 +44,7 @@ ends_with 0 'no machine named typo' ask limit set --machine typo --ops 5 --for 1
 say "programs are slowed"
 for uid in 1500 1501 1502 1503; do limit set --user $uid --ops 40 --read 1M --write 1M; done
 limit set --user 1504 --calls 2 --for 2h
+for uid in 1506 1507; do limit set --user $uid --ops 4; done
 mount_restricted /work
 gateway one
 "$DFS" remount "$M1" > /dev/null # all three learn the limits as they attach
@@ -55,7 +56,10 @@ slowed 2 user 1502 dd if=/dev/zero of="$W/zeros" bs=1M count=3 status=none
 slowed 2 user_dfs 1503 cat "$W/f"
 slowed 2 http /f -f
 slowed 2 http /copy -f -T "$D/f"
+TOKEN=$(ask token create 1506:1506) slowed 2 http '/.dfs/tokens?label=[1-12]' -f -d ''
+slowed 2 http '/.dfs/login?next=/[1-12]' -f -d "token=$(ask token create 1507:1507)"
 await_slowed
+for uid in 1506 1507; do limit rm --user $uid; done
 cmp "$D/f" "$D/copy"
 cmp -n $((3 * MIB)) /dev/zero "$R/zeros"
 

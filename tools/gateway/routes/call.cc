@@ -63,6 +63,13 @@ Task<std::string> readSmallBody(Services& services, Request& request, size_t byt
   co_return std::string(buffer.asChars().begin(), size);
 }
 
+Task<void> chargeRequest(Services& services, uint32_t uid) {
+  constexpr LoadCounts kOne{.operations = 1};
+  auto& host = services.state.tree().host();
+  host.count(uid, kOne);
+  return host.awaitLimit(uid, kOne);
+}
+
 Task<std::string> Call::readBody(size_t bytesMax) {
   auto body = co_await readSmallBody(services, request, bytesMax);
   co_await confirmLogin();

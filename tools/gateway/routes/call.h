@@ -86,6 +86,8 @@ struct SnapPath {
 std::optional<SnapPath> parseSnapPath(Names names);
 
 Task<std::string> readSmallBody(Services& services, Request& request, size_t bytesMax);  // 413
+Task<void> chargeRequest(Services& services, uint32_t uid);
+// Counts one operation, and waits for the load limits. No Turn may be held.
 
 bool isProbe(std::string_view name);  // healthz, readyz, metrics
 bool wantsHtml(const Request& request);
