@@ -215,6 +215,7 @@ GET /dir/?settings
 
 POST /dir/?set-quota
 	Set bytes (like 10G), inodes or both; with each=yes, for each subdirectory. An omitted limit is kept, and none removes one.
+	Gateways serialize these requests, but a *dfs quota set* of the other limit at the same moment can undo one, or be undone.
 
 POST /dir/?set-schedule
 	Set a schedule from the fields every (like 1h) and keep; keep=none ends it.

@@ -14,6 +14,8 @@ ends_with 2 'whole cluster' ask token create 1500:1500 --admin --path /home
 ends_with 5 'restricted client' env DFS_KEYS="$ROOT/restricted.keys" "$DFS" token create 1500:1500 --admin --nameserver "$(member nameservers address)"
 TOKEN=$(ask token create 1500:1500 --admin) viewer=$(ask token create 1500:1500 --admin --read-only) owner=$(ask token create 1501:1501)
 ends_with 0 write,admin ask token ls
+gateway two
+other=$URL
 gateway one
 audited() { until_true 20 grep -rqa "audit: .* uid $1, outcome ok: $2" c/log || fail "no audit line '$2': $(grep -rha audit: c/log)"; }
 has() { answers 200 "$1" && jq -e "$2" body > /dev/null; } # PATH CONDITION
@@ -40,6 +42,10 @@ expect 204 "$inner?set-quota" -d bytes=1+GiB
 expect 204 "$inner?set-quota" -d inodes=2k -d bytes=
 audited 1500 "set a quota of 1073741824 bytes and 2000 inodes on $inner"
 TOKEN=$viewer holds '/?quotas' '.entries[0].inodes.limit == 2000'
+for n in {1001..1010}; do
+  http "$inner?set-quota&inodes=$n" -f -d '' --parallel --parallel-immediate --no-progress-meter "$other$inner?set-quota&bytes=${n}M"
+  holds "$inner?settings" ".inodes.limit == $n and .bytes.limit == $n * $MIB"
+done
 for form in '' bytes=0 bytes=-1 bytes=9E inodes=1.5 size=1G; do expect 400 "$inner?set-quota" -d "$form"; done
 expect 409 '/home/link/inner?set-quota' -d bytes=1G
 expect 403 '/.dfs/?set-quota' -d bytes=1G

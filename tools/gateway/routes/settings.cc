@@ -64,6 +64,9 @@ Task<Response> postQuota(Call& call) {
   bool each = form.flag("each").value_or(false);
   if (!bytes && !inodes) refuse(400, "give a limit for space (bytes), items (inodes), or both");
   auto directory = co_await call.administeredDirectory();
+  // The command replaces both limits.
+  std::vector<std::string> subjects{"limits of " + std::to_string(directory->ino.value)};
+  auto turn = co_await call.turn(kj::mv(subjects));
   auto usage = co_await limitsOn(call, directory->ino);
   auto old = each ? usage.eachLimit : usage.limit;
   Usage limit{bytes.value_or(old.bytes), inodes.value_or(old.inodes)};
