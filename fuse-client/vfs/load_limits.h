@@ -5,25 +5,10 @@
 // All calls: PERM unless the caller is an administrator (quotas.h). NOT_SUP: the name servers are
 // too old, or for a change the metadata format is.
 
-#include "common/base/load_limit.h"
+#include "common/base/limit_listing.h"
 #include "fuse-client/vfs/vfs.h"
 
 namespace dfs {
-
-struct LimitListing {
-  struct Entry {
-    LoadLimit limit;
-    bool hasClients = true;  // false: it names a machine that has no session
-  };
-  struct OlderClient {
-    std::string machine;
-    std::string what;  // its mount point or command
-  };
-
-  std::vector<Entry> entries;             // in force: users by uid, then machines by name
-  std::vector<OlderClient> olderClients;  // that obey no limit; a bounded number
-  Time now;                               // the cluster's clock
-};
 
 class LoadLimits {
  public:

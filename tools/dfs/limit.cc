@@ -75,24 +75,8 @@ std::string limitSubjectText(const LoadLimit& limit) {
 }
 
 void printLimitsAsJson(const LimitListing& listing) {
-  using Object = nlohmann::ordered_json;
-  auto orNull = [](uint64_t rate) { return rate == 0 ? Object() : Object(rate); };
-  auto limits = Object::array(), older = Object::array();
-  for (auto& [limit, hasClients] : listing.entries) {
-    bool isUser = limit.machine.empty();
-    limits.push_back(
-        {{"uid", isUser ? Object(limit.uid) : Object()},
-         {"user", isUser ? Object(OwnerNames().user(limit.uid)) : Object()},
-         {"machine", isUser ? Object() : Object(limit.machine)},
-         {"operationsPerSec", orNull(limit.perSec.operations)},
-         {"bytesReadPerSec", orNull(limit.perSec.bytesRead)},
-         {"bytesWrittenPerSec", orNull(limit.perSec.bytesWritten)},
-         {"expires", limit.untilSec == 0 ? Object() : Object(isoTime(limit.untilSec))}});
-  }
-  for (auto& client : listing.olderClients)
-    older.push_back({{"machine", client.machine}, {"mount", client.what}});
-  std::cout << dumped(Object{{"schema", 1}, {"limits", limits}, {"olderClients", older}}, 2)
-            << "\n";
+  auto nameOfUser = [](uint32_t uid) { return OwnerNames().user(uid); };
+  std::cout << dumped(limitsJson(listing, nameOfUser), 2) << "\n";
 }
 
 void printLimits(const LimitListing& listing, bool json) {

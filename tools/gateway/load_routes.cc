@@ -15,14 +15,10 @@ LoadGrouping groupingAskedFor(const Call& call) {
   return LoadGrouping::PROGRAM;
 }
 
-Task<page::LimitsView> limitsInForce(Call& call, Caller caller) {
+Task<LimitListing> limitsInForce(Call& call, Caller caller) {
   auto found = co_await call.tree.vfs().loadLimits().list(kj::mv(caller));
-  page::LimitsView view;
-  if (found.err() == Errno::NOT_SUP) co_return view;
-  must(found.err());
-  for (auto& one : found->entries) view.entries.push_back({one.limit, one.hasClients});
-  for (auto& one : found->olderClients) view.olderClients.push_back({one.machine, one.what});
-  co_return view;
+  if (found.err() == Errno::NOT_SUP) co_return LimitListing();
+  co_return must(kj::mv(found));
 }
 
 Task<Response> getLoad(Call& call, ClusterWatch& cluster, Caller caller) {

@@ -4,6 +4,7 @@
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
 #include "common/text/table_text.h"
+#include "common/text/time_text.h"
 
 #include <nlohmann/json.hpp>
 
@@ -153,6 +154,25 @@ std::string loadJson(const LoadView& view, const UserNamer& nameOfUser) {
                      {"olderClients", older},
                      {"omittedClients", view.omitted}}) +
          "\n";
+}
+
+nlohmann::ordered_json limitsJson(const LimitListing& listing, const UserNamer& nameOfUser) {
+  using Json = nlohmann::ordered_json;
+  auto orNull = [](uint64_t rate) { return rate == 0 ? Json() : Json(rate); };
+  auto limits = Json::array(), older = Json::array();
+  for (auto& [limit, hasClients] : listing.entries) {
+    bool isUser = limit.machine.empty();
+    limits.push_back({{"uid", isUser ? Json(limit.uid) : Json()},
+                      {"user", isUser ? Json(nameOfUser(limit.uid)) : Json()},
+                      {"machine", isUser ? Json() : Json(limit.machine)},
+                      {"operationsPerSec", orNull(limit.perSec.operations)},
+                      {"bytesReadPerSec", orNull(limit.perSec.bytesRead)},
+                      {"bytesWrittenPerSec", orNull(limit.perSec.bytesWritten)},
+                      {"expires", limit.untilSec == 0 ? Json() : Json(isoTime(limit.untilSec))}});
+  }
+  for (auto& client : listing.olderClients)
+    older.push_back({{"machine", client.machine}, {"mount", client.what}});
+  return {{"schema", 1}, {"limits", limits}, {"olderClients", older}};
 }
 
 }  // namespace dfs

@@ -1,10 +1,12 @@
 #pragma once
-// The rows of `dfs top`, and their table and JSON.
+// The rows of `dfs top`, and their table and JSON; the JSON of limits.
 //
 // Thread: any; values only.
 
-#include "common/base/load.h"
+#include "common/base/limit_listing.h"
 #include "common/status/load.h"
+
+#include <nlohmann/json_fwd.hpp>
 
 #include <functional>
 
@@ -38,5 +40,6 @@ using UserNamer = std::function<std::string(uint32_t uid)>;
 std::string loadText(const LoadView& view, const UserNamer& nameOfUser, size_t rowsMax);
 std::string loadJson(const LoadView& view, const UserNamer& nameOfUser);  // one line
 std::string ignoresLimitsText(const std::string& machine, const std::string& what);  // likewise
+nlohmann::ordered_json limitsJson(const LimitListing& listing, const UserNamer& nameOfUser);
 
 }  // namespace dfs

@@ -64,7 +64,7 @@ Html loadTable(const LoadView& load, const UserNamer& nameOfUser) {
   return out;
 }
 
-Html limitsTable(const Context& context, const LimitsView& limits, const UserNamer& nameOfUser) {
+Html limitsTable(const Context& context, const LimitListing& limits, const UserNamer& nameOfUser) {
   std::vector<Row> rows;
   for (auto& [limit, hasClients] : limits.entries) {
     bool ofUser = limit.machine.empty();
@@ -100,7 +100,7 @@ Html limitEditor() {
 
 }  // namespace
 
-std::string loadAndLimits(const Context& context, const LoadView& load, const LimitsView& limits,
+std::string loadAndLimits(const Context& context, const LoadView& load, const LimitListing& limits,
                           const UserNamer& nameOfUser) {
   return html(kLoadPage, pageBegin(context, "Load", Section::LOAD),
               limitsTable(context, limits, nameOfUser), context.writable ? limitEditor() : Html(),

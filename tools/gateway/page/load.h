@@ -3,26 +3,13 @@
 //
 // Thread: any; values only.
 
-#include "common/base/load_limit.h"
+#include "common/base/limit_listing.h"
 #include "tools/gateway/page/page.h"
 #include "tools/status/load_text.h"
 
 namespace dfs::page {
 
-struct LimitsView {
-  struct Entry {
-    LoadLimit limit;
-    bool hasClients = true;
-  };
-  struct OlderClient {
-    std::string machine, what;
-  };
-
-  std::vector<Entry> entries;
-  std::vector<OlderClient> olderClients;  // that obey no limit
-};
-
-std::string loadAndLimits(const Context& context, const LoadView& load, const LimitsView& limits,
+std::string loadAndLimits(const Context& context, const LoadView& load, const LimitListing& limits,
                           const UserNamer& nameOfUser);
 
 }  // namespace dfs::page

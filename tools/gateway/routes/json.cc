@@ -167,23 +167,8 @@ std::string jsonCreatedToken(const std::string& id, const std::string& secret) {
   return dumped(Json{{"schema", 1}, {"id", id}, {"token", secret}}) + "\n";
 }
 
-std::string jsonLimits(const page::LimitsView& view, const UserNamer& nameOfUser) {
-  auto rate = [](uint64_t perSec) { return perSec == 0 ? Json() : Json(perSec); };
-  auto limits = Json::array(), older = Json::array();
-  for (auto& entry : view.entries) {
-    auto& limit = entry.limit;
-    bool ofUser = limit.machine.empty();
-    limits.push_back({{"uid", ofUser ? Json(limit.uid) : Json()},
-                      {"user", ofUser ? Json(nameOfUser(limit.uid)) : Json()},
-                      {"machine", ofUser ? Json() : Json(limit.machine)},
-                      {"operationsPerSec", rate(limit.perSec.operations)},
-                      {"bytesReadPerSec", rate(limit.perSec.bytesRead)},
-                      {"bytesWrittenPerSec", rate(limit.perSec.bytesWritten)},
-                      {"expires", limit.untilSec == 0 ? Json() : Json(isoTime(limit.untilSec))}});
-  }
-  for (auto& one : view.olderClients)
-    older.push_back({{"machine", one.machine}, {"mount", one.what}});
-  return dumped(Json{{"schema", 1}, {"limits", limits}, {"olderClients", older}}) + "\n";
+std::string jsonLimits(const LimitListing& listing, const UserNamer& nameOfUser) {
+  return dumped(Json(limitsJson(listing, nameOfUser))) + "\n";
 }
 
 std::string jsonTraffic(const std::vector<page::TrafficSample>& samples) {

@@ -24,7 +24,7 @@ std::string jsonQuotas(const Names& directory, const std::vector<page::Quota>& q
 std::string jsonSettings(const Names& directory, const page::FolderSettings& settings);
 std::string jsonTokens(const std::vector<page::TokenRow>& tokens);
 std::string jsonCreatedToken(const std::string& id, const std::string& secret);
-std::string jsonLimits(const page::LimitsView& view, const UserNamer& nameOfUser);
+std::string jsonLimits(const LimitListing& listing, const UserNamer& nameOfUser);
 std::string jsonTraffic(const std::vector<page::TrafficSample>& samples);
 
 std::string jsonError(unsigned status, const std::string& sentence);

@@ -1,0 +1,27 @@
+#pragma once
+// The cluster's load limits, as an administrator sees them.
+//
+// Thread: any; values only.
+
+#include "common/base/load_limit.h"
+
+#include <vector>
+
+namespace dfs {
+
+struct LimitListing {
+  struct Entry {
+    LoadLimit limit;
+    bool hasClients = true;  // false: it names a machine that has no session
+  };
+  struct OlderClient {
+    std::string machine;
+    std::string what;  // its mount point or command
+  };
+
+  std::vector<Entry> entries;             // in force: users by uid, then machines by name
+  std::vector<OlderClient> olderClients;  // that obey no limit; a bounded number
+  Time now;                               // the cluster's clock
+};
+
+}  // namespace dfs
