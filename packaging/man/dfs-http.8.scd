@@ -150,7 +150,8 @@ MKCOL, DELETE, MOVE, COPY, PROPFIND, PROPPATCH, LOCK, UNLOCK
 GET /path?at=_TIME_, GET /file?versions, GET /dir/?deleted
 	History. _TIME_ is like 2026-01-31T12:00Z, or an age like 2h. The two lists have at most 5000 entries. Tokens created
 	with *--no-history*, and visitors without *--anonymous-history*, get 403 for these requests and for ?restore, and 404
-	for .snap/_TIME_.
+	for .snap/_TIME_. A version that was moved has its new path (movedTo in JSON), if that is inside the token's directory and
+	the user may list it.
 
 POST /path?restore&at=_TIME_
 	Restores that version; without a time, restores what was deleted.

@@ -89,6 +89,7 @@ struct PastEntry {
   std::string at;       // a TIME at which it was there; empty: it is the present version
   int64_t until = 0;    // when it was replaced or deleted
   std::string by = {};  // who did that; empty: not known
+  std::string movedTo = {};  // from the user's root; empty: not moved, or hidden
 };
 
 std::string versions(const Context& file, const std::vector<PastEntry>& newestFirst);

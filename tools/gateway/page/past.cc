@@ -18,6 +18,10 @@ Html pastRow(const Context& context, const std::string& path, const PastEntry& p
   auto ended = past.at.empty() ? html(R"(<span class="badge ok">Current</span>)")
                                : moment(isoTime(past.until));
   if (!past.at.empty() && !past.by.empty()) ended += " by " + past.by;
+  if (!past.movedTo.empty()) {
+    ended += html(R"(<div class="moved">Moved to <a href="{}?versions"><bdi>{}</bdi></a></div>)",
+                  urlOf(past.movedTo, false), past.movedTo);
+  }
   Html actions;
   if (past.entry.kind == Kind::FILE)
     actions = downloadLink(urlOf(path, false, past.at), past.entry.name);

@@ -31,6 +31,7 @@ class PastList {
     row.entry = entryOf(names.empty() ? "/" : names.back(), entry.attr);
     if (entry.ending == schema::Ending::NONE) return;
     row.at = exactTime(entry.at);
+    row.movedTo = entry.movedTo;
     row.until = entry.until.sec;
     auto& self = call_.identity;
     row.by =

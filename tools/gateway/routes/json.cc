@@ -98,6 +98,7 @@ std::string jsonEntry(const Names& names, const PastEntry& entry) {
   json["at"] = stands ? Json() : Json(exactTime(entry.at));
   json["until"] = stands ? Json() : Json(exactTime(entry.until));
   json["by"] = stands ? Json() : Json(entry.by);
+  if (!entry.movedTo.empty()) json["movedTo"] = entry.movedTo;
   return "\n" + dumped(kj::mv(json));
 }
 
