@@ -36,6 +36,20 @@ audited 1500 "create the token $id: .*label=plain"
 audited 1500 "revoke the token $id"
 for path in /home/bob/ '/home/bob/?find=i' '/home/bob/?archive'; do expect 403 "$path"; done
 
+say "no other site can use an administrator's login, and names stay text"
+expect 303 /.dfs/login -d "token=$TOKEN"
+cookie=$(field set-cookie | cut -d ';' -f 1)
+for request in 'POST /home/?'{set-quota,set-schedule,restore,create-snapshot,remove-snapshot,archive} 'POST /.dfs/'{limits,tokens} \
+  "DELETE /.dfs/tokens/$id" 'PATCH /.dfs/uploads/1' {POST,PUT,DELETE,MKCOL,COPY,MOVE,PROPPATCH,LOCK,UNLOCK}' /home/'; do
+  for header in "Origin: $other" 'Origin: null' 'Sec-Fetch-Site: same-site' Origin:; do
+    TOKEN='' expect 403 "${request#* }" -X "${request% *}" -b "$cookie" -H "$header"
+    grep -q 'another site\|header Origin' body || fail "$request, $header: $(cat body)"
+  done
+done
+expect 201 /.dfs/tokens -d label=a%0A%1Bb
+audited 1500 'create the token .*label=a%0A%1Bb'
+ends_with 0 'a\\x0a\\x1bb' ask token ls
+
 say "quotas"
 inner=/home/bob/inner
 expect 204 "$inner?set-quota" -d bytes=1+GiB

@@ -1,8 +1,11 @@
 #include "tools/gateway/page/page.h"
 
+#include "tools/gateway/page/account.h"
 #include "tools/gateway/page/escape.h"
+#include "tools/gateway/page/load.h"
 #include "tools/gateway/page/pager.h"
 #include "tools/gateway/page/search.h"
+#include "tools/gateway/page/settings.h"
 #include "tools/gateway/page/traffic.h"
 
 #include <fnmatch.h>
@@ -44,16 +47,23 @@ TEST(Page, NoStringBecomesMarkup) {
   Context context{odd, "//" + odd, odd, true, true};
   ListingPage middle{{.filter = odd}, {{odd}}, 1, 3, TreeUsage()};
   Context inSnapshot{.snapName = odd, .presentPath = "//" + odd};
-  std::vector<PastEntry> past = {{{odd}, odd, 1, odd}};
+  std::vector<PastEntry> past = {{{odd}, odd, 1, odd, "//" + odd}};
+  Context admin{.path = "/" + odd, .writable = true, .userName = odd, .administers = true};
+  LoadView load{LoadGrouping::PROGRAM, {{odd, 1, odd}}, {}};
+  LimitListing limits{{{{.uid = 1}}, {{.machine = odd}}}, {{odd, odd}}, {}};
+  FolderSettings settings{.schedules = {{60, 1, odd}}};
   auto json = R"({"health": {"state": "<blink>", "issues": [{"what": "`<blink>"}]},
                   "stores": [{"name": "<blink>"}], "sessions": [{"what": "<blink>"}]})";
   for (auto& text :
        {listingHead(context, middle) + listingFoot(context, middle), listingRow(context, {odd}),
         versions(context, past), deleted(context, past), error(context, 404, odd),
         status(context, json, {}), listingHead(inSnapshot, {}), quotas(context, {{odd}}, true),
-        snapshots(context, {{.name = odd, .removable = true}}, true)}) {
+        snapshots(context, {{.name = odd, .removable = true}}, true), login(odd, odd),
+        tokens(admin, {{odd, odd, odd}}), createdToken(admin, odd), quotas(admin, {{odd}}, false),
+        folderSettings(admin, settings), searchResult(context, {odd, {{odd}}}),
+        loadAndLimits(admin, load, limits, [&odd](uint32_t) { return odd; })}) {
     EXPECT_TRUE(has(text, "&lt;blink&gt;")) << text;
-    for (auto never : {"<blink", "\xff", "\"//"}) EXPECT_FALSE(has(text, never)) << text;
+    for (auto never : {"<blink", "\"&gt;", "\xff", "\"//"}) EXPECT_FALSE(has(text, never)) << text;
   }
 }
 
