@@ -32,9 +32,9 @@ void addLoadMetrics(const LoadTotals& totals, MetricsWriter& out) {
 }
 
 void addQuotaMetrics(Sessions& sessions, MetricsWriter& out) {
-  constexpr size_t kQuotasShown = 500, kPathBytesShown = 512;
+  constexpr size_t kPathBytesShown = 512;
   std::map<std::string, QuotaReport> quotas;  // by label
-  for (auto& quota : sessions.fullestQuotas(kQuotasShown))
+  for (auto& quota : sessions.fullestQuotas())
     quotas.emplace(MetricsWriter::label("path", shown(quota.path.substr(0, kPathBytesShown))),
                    quota);
   auto perQuota = [&](const char* name, const char* help, auto valueOf) {

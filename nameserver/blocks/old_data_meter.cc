@@ -55,7 +55,7 @@ Task<bool> OldDataMeter::scanSome() {
   ++running_.steps;
   Page page;
   bool atEnd = readPreimages(store, page) && readHistory(store, page);
-  bool complete = co_await findOtherUses(queries_, ask_, page.blocks);
+  bool complete = co_await findOtherUses(clock_, queries_, ask_, page.blocks);
   running_.complete &= complete;
   for (auto& block : page.blocks) count(block);
   if (!atEnd) {

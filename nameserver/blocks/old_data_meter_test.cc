@@ -154,6 +154,36 @@ TEST(OldDataMeter, PassesOverABlockWithVeryManyUsers) {
   EXPECT_EQ(w.meter.ofHistory(kBytes), kBytes);
 }
 
+TEST(OldDataMeter, ReadsTheUsersOfManyNeighboursInShortSteps) {
+  constexpr uint64_t kBytes = MeteredWorld::kBytes, kFiles = 32, kCopies = 512;
+  MeteredWorld w;
+  for (uint64_t i = 0; i < kFiles; ++i) {
+    auto file = w.newFile(), old = w.newFile();
+    w.rewrite(file, 0);
+    w.clone(file, 0, 1, old, 0, kBytes);
+    w.reap(w.unlink(kRootInode.value, w.names[old]).ino);
+    w.trash[old] = w.live[file];
+    w.rewrite(file, 0);
+    auto copies = w.newFile();
+    for (uint64_t row = 0; row < kCopies; ++row)
+      ASSERT_EQ(w.clone(file, 0, 1, copies, row, (row + 1) * kBytes).err, Errno::OK);
+  }
+  kj::Promise<bool> scan = nullptr;
+  auto longest = w.kv.accessesOf([&] {
+    scan = w.meter.scanSome();
+    scan.poll(w.world.scope);
+  });
+  while (!scan.poll(w.world.scope)) {
+    longest = std::max(longest, w.kv.accessesOf([&] {
+      w.world.pass(1);
+      scan.poll(w.world.scope);
+    }));
+  }
+  EXPECT_FALSE(scan.wait(w.world.scope));
+  EXPECT_LT(longest, kFiles * kCopies);
+  w.compare();
+}
+
 TEST(OldDataMeter, AsksAgainAfterAStoreWasDown) {
   SimRandom random(1);
   MeteredWorld w;

@@ -11,6 +11,9 @@ constexpr uint64_t kSharersCallMs = 10'000;
 constexpr size_t kSharersBlocksPerCall = 256;
 // A store names only the neighbours by id, which are usually the versions before and after.
 constexpr uint32_t kSharingHopsMax = 8;
+constexpr size_t kSharingClaimsPerStep = 1024;  // exceeded by those of one block at most
+// For one block. Each of its own claims is later compared with each other use.
+constexpr size_t kOtherUsesMax = 2048, kUseComparisonsMax = 1U << 20;
 
 Task<Errno> askStoreForSharers(Env& env, Cluster& cluster, NodeId node,
                                kj::ArrayPtr<const uint64_t> blocks, Sharers& into) {
@@ -27,38 +30,52 @@ Task<Errno> askStoreForSharers(Env& env, Cluster& cluster, NodeId node,
   co_return answer.getErr();
 }
 
+struct Neighbour {
+  std::vector<meta::BlockClaim> claims;  // only the greatest user of each unit
+  uint32_t endInSnapshots = 0;
+};
+
+size_t readNeighbour(meta::Store store, BlockId block, Neighbour& into) {
+  // Returns the number of claims that it has read.
+  if (meta::hasTooManyClaims(store, block)) return meta::kClaimsPerStepMax;
+  auto claims = meta::claimsOn(store, block);
+  into.endInSnapshots = meta::endInSnapshots(store, block, claims);
+  for (auto& claim : claims) {
+    if (unitsTouched(0, claim.begin) < unitsTouched(0, claim.end)) into.claims.push_back(claim);
+  }
+  return claims.size();
+}
+
 class SharingSearch {
   // Breadth first. A unit is followed until it is known to count elsewhere.
  public:
-  struct Known {
-    std::vector<meta::BlockClaim> claims;
-    uint32_t endInSnapshots = 0;
-  };
-  using Claims = std::map<BlockId, Known>;
-
   explicit SharingSearch(SharedBlock& block)
       : block_(block), frontier_{{block.id, ~UnitSet()}}, seen_(frontier_) {}
 
   const std::map<BlockId, UnitSet>& frontier() const { return frontier_; }
 
-  void advance(meta::Store& store, const Sharers& sharers, Claims& known) {
+  void advance(const Sharers& sharers) {
     for (auto& [from, followed] : std::exchange(frontier_, {})) {
       for (auto& [other, units] : sharers.of.at(from)) {
         auto fresh = followed & units & ~seen_[other];
         if (fresh.none()) continue;
         seen_[other] |= fresh;
         frontier_[other] |= fresh;
-        if (!known.contains(other) && !meta::hasTooManyClaims(store, other)) {
-          auto claims = meta::claimsOn(store, other);
-          known[other] = {claims, meta::endInSnapshots(store, other, claims)};
-        }
-        block_.inSnapshots |= fresh & unitsTouchedBy({0, known[other].endInSnapshots});
-        for (auto& claim : known[other].claims) {
-          if (claim.begin < claim.end)
-            block_.others.push_back({claim.user, other, fresh & unitsTouchedBy({0, claim.end})});
-        }
       }
     }
+  }
+
+  void addUses(BlockId other, const Neighbour& neighbour) {  // of a block in the frontier
+    auto& units = frontier_.at(other);
+    auto usesMax = std::min(kOtherUsesMax, kUseComparisonsMax / block_.claims.size());
+    block_.inSnapshots |= units & unitsTouchedBy({0, neighbour.endInSnapshots});
+    for (auto& claim : neighbour.claims) {
+      if (block_.others.size() == usesMax) return;
+      block_.others.push_back({claim.user, other, units & unitsTouchedBy({0, claim.end})});
+    }
+  }
+
+  void dropCountedUnits() {
     auto open = ~block_.countedElsewhere(block_.claims.front().user);
     for (auto& [other, units] : frontier_) units &= open;
     std::erase_if(frontier_, [](auto& one) { return one.second.none(); });
@@ -97,11 +114,12 @@ UnitSet SharedBlock::countedElsewhere(meta::BlockUser user) const {
   return units;
 }
 
-Task<bool> findOtherUses(Queries& queries, const AskSharers& ask,
+Task<bool> findOtherUses(Clock& clock, Queries& queries, const AskSharers& ask,
                          std::vector<SharedBlock>& blocks) {
   std::vector<SharingSearch> searches(blocks.begin(), blocks.end());
   Sharers sharers;
-  SharingSearch::Claims claims;
+  std::map<BlockId, Neighbour> neighbours;
+  size_t spent = 0;
   for (uint32_t hop = 0; hop < kSharingHopsMax; ++hop) {
     std::vector<BlockId> unknown;
     for (auto& search : searches) {
@@ -114,8 +132,21 @@ Task<bool> findOtherUses(Queries& queries, const AskSharers& ask,
       for (auto& [block, others] : told.of) sharers.of[block] = kj::mv(others);
       sharers.complete &= told.complete;
     }
-    auto store = queries.store();
-    for (auto& search : searches) search.advance(store, sharers, claims);
+    for (auto& search : searches) {
+      search.advance(sharers);
+      for (auto& reached : search.frontier()) {
+        if (spent >= kSharingClaimsPerStep) {
+          co_await clock.timer().afterDelay(1 * kj::MILLISECONDS);
+          spent = 0;
+        }
+        auto other = reached.first;
+        if (!neighbours.contains(other))
+          spent += readNeighbour(queries.store(), other, neighbours[other]);
+        search.addUses(other, neighbours[other]);
+        spent += 1 + neighbours[other].claims.size();
+      }
+      search.dropCountedUnits();
+    }
   }
   co_return sharers.complete;
 }

@@ -37,7 +37,8 @@ struct SharedBlock {
   UnitSet countedElsewhere(meta::BlockUser user) const;
 };
 
-Task<bool> findOtherUses(Queries& queries, const AskSharers& ask, std::vector<SharedBlock>& blocks);
-// Fills `others`, and adds to `inSnapshots`. Returns whether all answers were complete.
+Task<bool> findOtherUses(Clock& clock, Queries& queries, const AskSharers& ask,
+                         std::vector<SharedBlock>& blocks);
+// Fills `others`, and adds to `inSnapshots`, in short steps. Returns whether all answers were complete.
 
 }  // namespace dfs

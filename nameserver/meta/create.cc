@@ -147,7 +147,6 @@ Errno applyCreate(Context& c, schema::Create::Reader r, Answer& out) {
   bool directory = r.getKind() == Kind::DIRECTORY;
   if (directory && parent->nlink >= kDirectoryLinksMax) return Errno::MANY_LINKS;
   refusal = mayGrow(c, parent->ino, {0, 1});
-  if (refusal == Errno::OK && directory) refusal = mayAddDirectory(c, *parent);
   if (refusal != Errno::OK) return refusal;
   InodeId wanted(r.getIno());
   auto ino = r.getReplayed() ? checkReplayedNumber(c.store, wanted) : checkInodeNumber(c, wanted);

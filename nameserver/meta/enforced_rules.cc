@@ -1,7 +1,5 @@
 #include "nameserver/meta/enforced_rules.h"
 
-#include "nameserver/meta/ancestors.h"
-
 namespace dfs::meta {
 
 bool isEnforced(Store& store, InodeId directory) {
@@ -16,17 +14,9 @@ void setEnforced(Store& store, InodeId directory, bool enforced) {
 
 InodeId enforcerOf(Store& store, InodeId directory, EnforcerCache* cache) {
   if (!store.hasAny(Table::META, key(MetaKey::ENFORCED_RULE))) return {};
-  InodeId enforcer;
-  std::vector<InodeId> uncached;
-  for (auto at : Ancestors(store, directory)) {
-    bool isCached = cache != nullptr && cache->contains(at);
-    if (isCached || isEnforced(store, at)) {
-      enforcer = isCached ? cache->at(at) : at;
-      break;
-    }
-    if (cache != nullptr) uncached.push_back(at);
-  }
-  for (auto at : uncached) (*cache)[at] = enforcer;
+  EnforcerCache once;
+  auto nearest = [&store](InodeId at, InodeId above) { return isEnforced(store, at) ? at : above; };
+  auto enforcer = (cache != nullptr ? *cache : once).of(store, directory, nearest);
   return isEnforced(store, enforcer) ? enforcer : InodeId();  // a cached one may have been freed
 }
 

@@ -4,14 +4,14 @@
 // Thread: the loop's. Functions of the store alone.
 // Invariant: a directory that is marked as enforced has a rule.
 
-#include "nameserver/meta/store.h"
+#include "nameserver/meta/ancestors.h"
 
 namespace dfs::meta {
 
 bool isEnforced(Store& store, InodeId directory);  // its own rule
 void setEnforced(Store& store, InodeId directory, bool enforced);
 
-using EnforcerCache = std::map<InodeId, InodeId>;  // valid until a directory moves or a mark is set
+using EnforcerCache = Inherited<InodeId>;  // valid until a directory moves or a mark is set
 InodeId enforcerOf(Store& store, InodeId directory, EnforcerCache* cache = nullptr);
 // The nearest directory at or above it with an enforced rule; 0: none.
 InodeId enforcerAbove(Store& store, InodeId directory);  // not the directory itself

@@ -77,10 +77,11 @@ enum class MetaKey : uint64_t {
   COMPLETE_SINCE = 15,    // followed by a directory
   APPLIED_REQUESTS = 21,  // followed by an evicted session
   DATA_EPOCH = 22,
-  DATA_VERSION = 23,   // followed by a file
-  SPARE_INODES = 24,   // followed by a machine (two numbers) and the last number of a range
+  DATA_VERSION = 23,  // followed by a file
+  SPARE_INODES = 24,  // followed by a machine (two numbers) and the last number of a range
   LOAD_LIMITS = 25,
   ENFORCED_RULE = 30,  // followed by a directory
+  HISTORY_GAP = 31,    // followed by a directory, or by 0 for their counter
 };
 enum class UsageKey : uint64_t {
   SCAN = 1,           // -> the first inode that is not counted yet
@@ -90,6 +91,7 @@ enum class UsageKey : uint64_t {
   EXTRAS = 5,         // ino -> its metadata of variable size
   EXTRAS_SCAN = 6,    // -> the first inode whose extras may not be counted yet
   DEFAULT_QUOTA = 7,  // directory -> the limits of its subdirectories
+  DEFAULTED = 8,      // directory: its parent has, or had, a default
 };
 enum class SnapshotKey : uint64_t {
   SUMS = 1,

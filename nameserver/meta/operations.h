@@ -52,6 +52,7 @@ Errno applyReap(Context& c, schema::Reap::Reader r);
 Errno applyTrim(Context& c, schema::Trim::Reader r, Answer& out);
 // past_keep.cc
 uint64_t historyTime(Context& c);  // of this command (P3); 0: the cluster keeps no history
+void keepHistoryGapAtMove(Context& c, const Inode& directory, InodeId to);  // before it moves (P9)
 void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry);
 // Since now, unless the entry says otherwise.
 uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named, schema::Ending how,

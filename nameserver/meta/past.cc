@@ -11,6 +11,15 @@ std::optional<Key<3>> removalKey(const PastItem& item) {
   return key(item.process, item.until, item.ino.value);
 }
 
+Rule nearestRule(Store& store, InodeId directory) {
+  if (store.past().rules > 1) {  // most clusters have only the root's
+    for (auto at : Ancestors(store, directory)) {
+      if (auto rule = store.find<KeepRecord>(Table::KEEP, key(at.value))) return {*rule, at};
+    }
+  }
+  return {store.read<KeepRecord>(Table::KEEP, key(kRootInode.value)), kRootInode};
+}
+
 Rule withinEnforced(Store& store, const Rule& rule, EnforcerCache* cache) {
   if (rule.days == 0 || rule.directory == kRootInode) return rule;
   auto enforcer = enforcerOf(store, rule.directory, cache);
@@ -106,13 +115,12 @@ Inode heldInode(Store& store, InodeId ino) {
 }
 
 Rule ruleOf(Store& store, InodeId directory, EnforcerCache* cache) {
-  if (store.past().rules > 1) {  // most clusters have only the root's
-    for (auto at : Ancestors(store, directory)) {
-      if (auto rule = store.find<KeepRecord>(Table::KEEP, key(at.value)))
-        return withinEnforced(store, {*rule, at}, cache);
-    }
-  }
-  return {store.read<KeepRecord>(Table::KEEP, key(kRootInode.value)), kRootInode};
+  return withinEnforced(store, nearestRule(store, directory), cache);
+}
+
+uint64_t wholeSinceByRules(Store& store, InodeId directory) {
+  auto nearest = nearestRule(store, directory);
+  return std::max(nearest.wholeSince, withinEnforced(store, nearest, nullptr).wholeSince);
 }
 
 Rule ruleOfContents(Store& store, InodeId file) {

@@ -71,6 +71,7 @@ struct Rule : KeepRecord {
 Rule ruleOf(Store& store, InodeId directory, EnforcerCache* cache = nullptr);
 // Its own, or the nearest above; the root's if it is gone. Of 0 days in a cluster without a past.
 // If that keeps more than an enforced rule above it, the enforced one (P9).
+uint64_t wholeSinceByRules(Store& store, InodeId directory);  // also by the rule that is overridden
 Rule ruleOfContents(Store& store, InodeId file);
 void putRule(Store& store, const Rule& rule);
 void eraseRule(Store& store, InodeId directory);  // there or not

@@ -2,6 +2,7 @@
 
 #include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
+#include "nameserver/meta/history_gaps.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_thin.h"
 #include "nameserver/meta/permission_saving.h"
@@ -123,20 +124,14 @@ bool maySetRule(Context& c, schema::SetKeeping::Reader r, const Inode& directory
          !keepsMore({r.getDays(), r.getMinAge()}, ruleOf(c.store, enforcer));
 }
 
-uint64_t wholeSinceUnder(Context& c, const Rule& rule) {
-  return rule.days == 0 ? timeOf(c) : rule.wholeSince;
+uint64_t wholeSinceNow(Context& c, InodeId directory) {
+  return ruleOf(c.store, directory).days == 0 ? timeOf(c) : wholeSinceByRules(c.store, directory);
 }
 
-void updateOverriddenRules(Context& c, InodeId enforcer) {
-  // They may apply again, and their history then reaches only as far as the enforced rule's.
-  auto since = wholeSinceUnder(c, ruleOf(c.store, enforcer));
-  EnforcerCache cache;
-  for (auto number : c.store.keysAbove(Table::KEEP, 0, c.store.past().rules)) {
-    Rule own{c.store.read<KeepRecord>(Table::KEEP, key(number)), InodeId(number)};
-    if (ruleOf(c.store, own.directory, &cache).directory != enforcer) continue;
-    own.wholeSince = std::max(own.wholeSince, since);
-    putRule(c.store, own);
-  }
+uint64_t enforcedGapEnd(Context& c, InodeId directory) {
+  // No rule below an enforced one keeps more, so this holds for all of them.
+  auto enforcer = enforcerOf(c.store, directory);
+  return enforcer ? wholeSinceNow(c, enforcer) : 0;
 }
 
 }  // namespace
@@ -156,6 +151,14 @@ Outcome<bool> checkKeeping(Context& c, schema::SetKeeping::Reader r) {
 
 uint64_t historyTime(Context& c) {
   return timeOf(c);
+}
+
+void keepHistoryGapAtMove(Context& c, const Inode& directory, InodeId to) {
+  if (directory.parent == to || isEnforced(c.store, directory.ino)) return;
+  bool leaves = enforcerOf(c.store, directory.parent) != enforcerOf(c.store, to);
+  auto end = leaves ? enforcedGapEnd(c, directory.parent) : 0;
+  if (end != 0 || historyGapEnd(c.store, directory.ino) != 0 || historyGapEnd(c.store, to) != 0)
+    recordHistoryGap(c.store, directory.ino, end);
 }
 
 void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry) {
@@ -236,13 +239,14 @@ Errno applySetKeeping(Context& c, schema::SetKeeping::Reader r) {
   auto changes = checkKeeping(c, r);
   if (!changes.ok() || !*changes) return changes.err();
   InodeId directory(r.getDirectory());
-  if (isEnforced(c.store, directory)) updateOverriddenRules(c, directory);
+  if (isEnforced(c.store, directory) || leavesEnforced(c.store, r))
+    recordHistoryGap(c.store, directory, enforcedGapEnd(c, directory));
   if (r.getInherit()) {
     eraseRule(c.store, directory);
     return Errno::OK;
   }
   if (c.store.past().rules == 0) beginPast(c, 0, kKeepMinAgeSec);
-  auto wholeSince = wholeSinceUnder(c, ruleOf(c.store, directory));
+  auto wholeSince = wholeSinceNow(c, directory);
   putRule(c.store, {{r.getDays(), r.getMinAge(), wholeSince}, directory});
   setEnforced(c.store, directory, leavesEnforced(c.store, r));
   return Errno::OK;

@@ -6,6 +6,7 @@
 #include "common/posix/file_time.h"
 #include "common/text/split.h"
 #include "nameserver/meta/context.h"
+#include "nameserver/meta/history_usage.h"
 #include "nameserver/meta/past_lineage.h"
 #include "nameserver/meta/past_queries.h"
 #include "nameserver/meta/past_rights.h"
@@ -40,10 +41,12 @@ std::vector<std::string> namesTo(Store& store, InodeId ino, InodeId from = kRoot
 }
 
 void eachVersion(Store& store, const PastItem& name,
-                 kj::FunctionParam<void(PastItem, InodeId contents)> visit) {
+                 kj::FunctionParam<void(PastItem, InodeId contents)> visit,
+                 uint64_t endingFrom = 0) {
   // What the file contained while it had that name, oldest first.
   auto part = name;
-  for (auto cursor = store.from(Table::PAST, key(name.ino.value, kCookieHead, name.since + 1));
+  for (auto cursor = store.from(
+           Table::PAST, key(name.ino.value, kCookieHead, std::max(name.since + 1, endingFrom)));
        cursor->valid(); cursor->next()) {
     auto version = PastItem::decode(cursor->key(), cursor->value());
     if (version.of != name.ino || version.cookie != kCookieHead || version.since >= endOf(name))
@@ -290,7 +293,7 @@ std::string scan(Store& store, Scope& scope, Bytes cursor,
     if (next == Next::PIECE) break;
     if (next == Next::ENTRY) {
       entered = item.of;
-      budget.spend(store, item.of);
+      budget.spend(store, directoryOfEntry(store, item));
       at->next();
     } else {
       at = store.from(Table::PAST, key(item.of.value + 1));
@@ -357,9 +360,10 @@ Outcome<PastPiece> PastQueries::deleted(schema::PastScope::Reader r, bool recurs
   meta::Scope scope(store_, r, within_);
   if (auto refusal = scope.check(); refusal != Errno::OK) return refusal;
   PastPiece piece;
-  size_t bytes = 0;
+  size_t bytes = 0, versionsRead = 0;
   piece.next = meta::scan(store_, scope, cursor, [&](const meta::PastItem& item) {
-    if (bytes > meta::kBytesPerPiece) return meta::Next::PIECE;
+    if (bytes > meta::kBytesPerPiece || versionsRead > meta::kEntriesPerPiece)
+      return meta::Next::PIECE;
     if (item.cookie == meta::kCookieHead) return meta::Next::DIRECTORY;
     auto& where = scope.where(item.of);
     if (!where.path || !where.reached || (!recursive && *where.path != scope.path))
@@ -371,9 +375,12 @@ Outcome<PastPiece> PastQueries::deleted(schema::PastScope::Reader r, bool recurs
         !scope.couldSee(item, path != scope.path))
       return meta::Next::ENTRY;
     std::optional<std::pair<meta::PastItem, InodeId>> last;
-    meta::eachVersion(store_, item, [&](const meta::PastItem& part, InodeId contents) {
+    auto take = [&](const meta::PastItem& part, InodeId contents) {
       last.emplace(part, contents);
-    });
+      ++versionsRead;
+    };
+    meta::eachVersion(store_, item, take, item.until);
+    if (!last) meta::eachVersion(store_, item, take);  // its final contents were not kept
     bytes += path.size() + sizeof(PastVersion);
     if (last && scope.shows(last->second))
       piece.found.push_back(

@@ -3,6 +3,7 @@
 #include "nameserver/meta/past_queries.h"
 
 #include "common/posix/file_time.h"
+#include "nameserver/meta/history_gaps.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past_rights.h"
 #include "nameserver/meta/preimages.h"
@@ -84,9 +85,10 @@ Outcome<meta::Rule> PastQueries::rule(InodeId directory) {
   auto inode = meta::anyDirectory(store_, directory);
   if (!inode.ok()) return inode.err();
   auto found = meta::ruleOf(store_, directory);
-  found.wholeSince = std::max(meta::trusted(sums(), found.wholeSince),
-                              meta::trusted(sums(), nanosOf(inode->btime)));
-  found.wholeSince = std::max(found.wholeSince, meta::completeSince(store_, directory));
+  found.wholeSince =
+      std::max({meta::trusted(sums(), meta::wholeSinceByRules(store_, directory)),
+                meta::trusted(sums(), nanosOf(inode->btime)),
+                meta::completeSince(store_, directory), meta::historyGapEnd(store_, directory)});
   if (sums().rules == 0) found.minAgeSec = kKeepMinAgeSec;
   return found;
 }

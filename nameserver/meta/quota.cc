@@ -55,11 +55,10 @@ Errno mayTakeDefault(Context& c, const Inode& moved, InodeId to) {
   if (!moved.directory() || !hasDefaultQuota(c.store, to) ||
       !ownLimit(c.store, moved.ino).isZero() || mirrorOver(c.store, to))
     return Errno::OK;
-  if (totalsOf(c.store, moved.ino).hardLinks != 0 && !hasQuotaRecord(c.store, moved.ino))
+  if (totalsOf(c.store, moved.ino).hardLinks != 0 && !quotaOn(c.store, moved.ino))
     return Errno::X_DEV;
   auto quota = quotaWith(c.store, moved.ino, defaultLimit(c.store, to));
-  if (!quota.ceiling().covers(quota.used)) return Errno::QUOTA;
-  return mayAddDirectory(c, KJ_ASSERT_NONNULL(c.store.inode(to)));
+  return quota.ceiling().covers(quota.used) ? Errno::OK : Errno::QUOTA;
 }
 
 }  // namespace
@@ -70,20 +69,12 @@ bool hasQuotas(Store& store) {
 }
 
 std::optional<Quota> quotaOn(Store& store, InodeId directory) {
-  if (!hasQuotaRecord(store, directory)) return std::nullopt;
   if (auto own = ownLimit(store, directory); !own.isZero()) return quotaWith(store, directory, own);
-  auto parent = store.inode(directory).orDefault(Inode()).parent;
-  auto quota = quotaWith(store, directory, defaultLimit(store, parent));
+  auto inherited = inheritedLimit(store, directory);
+  if (inherited.isZero()) return std::nullopt;
+  auto quota = quotaWith(store, directory, inherited);
   quota.isDefault = true;
   return quota;
-}
-
-std::vector<Quota> quotasAfter(Store& store, InodeId directory, size_t max) {
-  std::vector<Quota> quotas;
-  for (auto at = store.from(Table::USAGE, key(UsageKey::QUOTA, directory.value, 0));
-       quotas.size() < max && hasPrefix(*at, key(UsageKey::QUOTA)); at->next())
-    quotas.push_back(quotaOn(store, InodeId(keyNumber(at->key(), 1))).value());
-  return quotas;
 }
 
 std::vector<Quota> quotasOver(Store& store, InodeId ino) {
@@ -114,15 +105,11 @@ std::vector<Quota> quotasEntered(Store& store, InodeId from, InodeId to) {
 }
 
 bool touchesQuota(Store& store, InodeId directory) {
-  if (!quotasOver(store, directory).empty()) return true;
-  return std::ranges::any_of(directoriesWithLimits(store, InodeId(), SIZE_MAX), [&](InodeId one) {
-    bool setsLimit = !ownLimit(store, one).isZero() || hasDefaultQuota(store, one);
-    return setsLimit && store.within(one, directory);
-  });
+  return !quotasOver(store, directory).empty() || hasLimitWithin(store, directory);
 }
 
 bool changesOwnQuota(Store& store, const Inode& moved, InodeId from, InodeId to) {
-  return moved.directory() && hasDefaultQuota(store, from) != hasDefaultQuota(store, to) &&
+  return moved.directory() && defaultLimit(store, from) != defaultLimit(store, to) &&
          ownLimit(store, moved.ino).isZero();
 }
 
@@ -134,12 +121,6 @@ Totals totalsWith(Store& store, const Inode& inode) {
 
 Errno mayGrow(Context& c, InodeId ino, Usage growth) {
   return c.acknowledged ? Errno::OK : fitsAll(c, quotasOver(c.store, ino), growth);
-}
-
-Errno mayAddDirectory(Context& c, const Inode& parent) {
-  // Acknowledged work is not exempt: nobody gets a lease on such a parent.
-  bool isFull = parent.nlink >= kQuotasMax + 2 && hasDefaultQuota(c.store, parent.ino);
-  return isFull ? Errno::QUOTA : Errno::OK;
 }
 
 uint64_t xattrGrowth(Store& store, InodeId ino, std::string_view name, size_t valueBytes) {
@@ -190,7 +171,7 @@ Errno applySetQuota(Context& c, schema::SetQuota::Reader r) {
   if (!Usage{kQuotaLimitMax, kQuotaLimitMax}.covers(limit)) return Errno::INVAL;
   if (r.getEach() && c.store.supports(Feature::DEFAULT_QUOTAS))
     return setDefaultLimit(c.store, directory->ino, limit);
-  return setOwnLimit(c.store, *directory, limit);
+  return setOwnLimit(c.store, directory->ino, limit);
 }
 
 }  // namespace dfs::meta

@@ -33,7 +33,6 @@ struct Quota {
 
 bool hasQuotas(Store& store);  // or defaults
 std::optional<Quota> quotaOn(Store& store, InodeId directory);
-std::vector<Quota> quotasAfter(Store& store, InodeId directory, size_t max);  // by inode number
 std::vector<Quota> quotasOver(Store& store, InodeId ino);
 // All that apply to a file, or to the entries of a directory; the nearest first.
 InodeId nearestQuota(Store& store, InodeId ino);  // of these; 0: none
@@ -41,13 +40,12 @@ std::vector<Quota> quotasEntered(Store& store, InodeId from, InodeId to);
 // Those over `to` and not over `from`, which may be 0.
 bool touchesQuota(Store& store, InodeId directory);  // one applies to some of its tree, or will
 bool changesOwnQuota(Store& store, const Inode& moved, InodeId from, InodeId to);
-// It is a directory that gains or loses a default quota by that move.
+// It is a directory that gains, loses or changes its default quota by that move.
 Totals totalsWith(Store& store, const Inode& inode);  // it, and all below it
 uint64_t xattrGrowth(Store& store, InodeId ino, std::string_view name, size_t valueBytes);
 
 // These answer QUOTA, or X_DEV for hard links that would cross the border of one.
 Errno mayGrow(Context& c, InodeId ino, Usage growth);
-Errno mayAddDirectory(Context& c, const Inode& parent);
 Errno maySetXattr(Context& c, const Inode& inode, std::string_view name, size_t valueBytes);
 Errno mayLink(Context& c, const Inode& inode, InodeId to);
 Errno mayMove(Context& c, const Inode& inode, InodeId from, InodeId to, const Inode* displaced);

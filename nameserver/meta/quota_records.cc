@@ -1,12 +1,15 @@
 #include "nameserver/meta/quota_records.h"
 
 #include "common/base/limits.h"
+#include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/record_bytes.h"
 
 #include <set>
 
 namespace dfs::meta {
 namespace {
+
+constexpr size_t kEntriesUnmarkedMax = 1024;  // when a default is removed
 
 Usage decodeLimit(Bytes value) {
   Reader r(value);
@@ -29,17 +32,18 @@ void eraseLimit(Store& store, UsageKey section, InodeId directory) {
 }
 
 bool hasRoomForLimit(Store& store, UsageKey section) {
-  // Users add records of zeros with mkdir, which must not use up the administrator's.
-  size_t count = 0;
-  for (auto at = store.from(Table::USAGE, key(section)); hasPrefix(*at, key(section)); at->next())
-    count += !decodeLimit(at->value()).isZero();
-  return count < kQuotasMax;
+  return store.count(Table::USAGE, key(section), kQuotasMax) < kQuotasMax;
 }
 
-std::vector<InodeId> subdirectoriesOf(Store& store, InodeId parent) {
+void markDefaulted(Store& store, InodeId directory) {
+  store.put(Table::USAGE, key(UsageKey::DEFAULTED, directory.value), encodeMark());
+}
+
+std::vector<InodeId> subdirectoriesOf(Store& store, InodeId parent, size_t entriesMax) {
   std::vector<InodeId> found;
   auto prefix = key(parent.value);
-  for (auto at = store.from(Table::DIRENT, prefix); hasPrefix(*at, prefix); at->next()) {
+  auto at = store.from(Table::DIRENT, prefix);
+  for (size_t seen = 0; seen < entriesMax && hasPrefix(*at, prefix); at->next(), ++seen) {
     auto entry = Dirent::decode(at->value());
     if (entry.kind == Kind::DIRECTORY) found.push_back(entry.ino);
   }
@@ -47,10 +51,6 @@ std::vector<InodeId> subdirectoriesOf(Store& store, InodeId parent) {
 }
 
 }  // namespace
-
-bool hasQuotaRecord(Store& store, InodeId directory) {
-  return store.has(Table::USAGE, key(UsageKey::QUOTA, directory.value));
-}
 
 Usage ownLimit(Store& store, InodeId directory) {
   return readLimit(store, UsageKey::QUOTA, directory);
@@ -60,9 +60,14 @@ Usage defaultLimit(Store& store, InodeId parent) {
   return readLimit(store, UsageKey::DEFAULT_QUOTA, parent);
 }
 
+Usage inheritedLimit(Store& store, InodeId directory) {
+  if (!store.has(Table::USAGE, key(UsageKey::DEFAULTED, directory.value))) return {};
+  return defaultLimit(store, store.inode(directory).orDefault(Inode()).parent);
+}
+
 std::vector<InodeId> directoriesWithLimits(Store& store, InodeId after, size_t max) {
   std::set<InodeId> all;
-  for (auto section : {UsageKey::QUOTA, UsageKey::DEFAULT_QUOTA}) {
+  for (auto section : {UsageKey::QUOTA, UsageKey::DEFAULT_QUOTA, UsageKey::DEFAULTED}) {
     auto at = store.from(Table::USAGE, key(section, after.value, 0));
     for (size_t seen = 0; seen < max && hasPrefix(*at, key(section)); at->next(), ++seen)
       all.emplace(keyNumber(at->key(), 1));
@@ -70,34 +75,34 @@ std::vector<InodeId> directoriesWithLimits(Store& store, InodeId after, size_t m
   return {all.begin(), std::next(all.begin(), std::min(all.size(), max))};
 }
 
-std::vector<InodeId> defaultedIn(Store& store, InodeId parent) {
-  // Not from its entries: it may have got any number of files since.
-  std::vector<InodeId> found;
-  auto prefix = key(UsageKey::QUOTA);
-  for (auto at = store.from(Table::USAGE, prefix); hasPrefix(*at, prefix); at->next()) {
-    InodeId directory(keyNumber(at->key(), 1));
-    if (decodeLimit(at->value()).isZero() &&
-        store.inode(directory).orDefault(Inode()).parent == parent)
-      found.push_back(directory);
+bool hasLimitWithin(Store& store, InodeId top) {
+  Inherited<bool> below;
+  below.set(top, true);
+  auto asParent = [](InodeId, bool above) { return above; };
+  for (auto section : {UsageKey::QUOTA, UsageKey::DEFAULT_QUOTA}) {
+    auto prefix = key(section);
+    for (auto at = store.from(Table::USAGE, prefix); hasPrefix(*at, prefix); at->next()) {
+      if (below.of(store, InodeId(keyNumber(at->key(), 1)), asParent)) return true;
+    }
   }
-  return found;
+  return false;
 }
 
-Errno setOwnLimit(Store& store, const Inode& directory, Usage limit) {
+Errno setOwnLimit(Store& store, InodeId directory, Usage limit) {
   if (limit.isZero()) {
-    eraseLimit(store, UsageKey::QUOTA, directory.ino);
-    followParentDefault(store, directory);
+    eraseLimit(store, UsageKey::QUOTA, directory);
     return Errno::OK;
   }
-  if (ownLimit(store, directory.ino).isZero() && !hasRoomForLimit(store, UsageKey::QUOTA))
+  if (ownLimit(store, directory).isZero() && !hasRoomForLimit(store, UsageKey::QUOTA))
     return Errno::NO_SPACE;
-  putLimit(store, UsageKey::QUOTA, directory.ino, limit);
+  putLimit(store, UsageKey::QUOTA, directory, limit);
   return Errno::OK;
 }
 
 Errno setDefaultLimit(Store& store, InodeId parent, Usage limit) {
   if (limit.isZero()) {
-    for (auto directory : defaultedIn(store, parent)) eraseLimit(store, UsageKey::QUOTA, directory);
+    for (auto directory : subdirectoriesOf(store, parent, kEntriesUnmarkedMax))
+      eraseLimit(store, UsageKey::DEFAULTED, directory);
     eraseLimit(store, UsageKey::DEFAULT_QUOTA, parent);
     return Errno::OK;
   }
@@ -105,24 +110,22 @@ Errno setDefaultLimit(Store& store, InodeId parent, Usage limit) {
     if (!hasRoomForLimit(store, UsageKey::DEFAULT_QUOTA)) return Errno::NO_SPACE;
     if (store.count(Table::DIRENT, key(parent.value), kQuotasMax + 1) > kQuotasMax)
       return Errno::OVERFLOW;
-    for (auto directory : subdirectoriesOf(store, parent)) {
-      if (!hasQuotaRecord(store, directory)) putLimit(store, UsageKey::QUOTA, directory, {});
-    }
+    for (auto directory : subdirectoriesOf(store, parent, kQuotasMax))
+      markDefaulted(store, directory);
   }
   putLimit(store, UsageKey::DEFAULT_QUOTA, parent, limit);
   return Errno::OK;
 }
 
 void followParentDefault(Store& store, const Inode& directory) {
-  if (directory.ino == kRootInode || !ownLimit(store, directory.ino).isZero()) return;
-  if (!hasDefaultQuota(store, directory.parent))
-    return eraseLimit(store, UsageKey::QUOTA, directory.ino);
-  putLimit(store, UsageKey::QUOTA, directory.ino, {});
+  if (hasDefaultQuota(store, directory.parent)) return markDefaulted(store, directory.ino);
+  eraseLimit(store, UsageKey::DEFAULTED, directory.ino);
 }
 
 void eraseLimits(Store& store, InodeId removed) {
   eraseLimit(store, UsageKey::QUOTA, removed);
   eraseLimit(store, UsageKey::DEFAULT_QUOTA, removed);
+  eraseLimit(store, UsageKey::DEFAULTED, removed);
 }
 
 }  // namespace dfs::meta

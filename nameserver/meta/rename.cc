@@ -71,6 +71,13 @@ Errno checkQuotas(Context& c, Ends& e, schema::Rename::Reader r) {
   return r.getWhiteout() ? mayGrow(c, e.from().ino, {0, 1}) : Errno::OK;
 }
 
+void reparent(Context& c, Inode& directory, InodeId to) {
+  savePermissionsAtMove(c, directory, to);
+  keepHistoryGapAtMove(c, directory, to);
+  directory.parent = to;
+  followParentDefault(c.store, directory);
+}
+
 void move(Context& c, Ends& e, Bytes toName, Answer& out) {
   endName(c, e.from().ino, e.fromCookie, e.source, schema::Ending::MOVED);
   if (e.source.directory()) e.from().nlink -= 1;
@@ -83,9 +90,7 @@ void move(Context& c, Ends& e, Bytes toName, Answer& out) {
   beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, textOf(toName), since});
   if (e.source.directory()) {
     e.to().nlink += 1;
-    savePermissionsAtMove(c, e.source, e.to().ino);
-    e.source.parent = e.to().ino;
-    followParentDefault(c.store, e.source);
+    reparent(c, e.source, e.to().ino);
   }
   stampChange(e.source, c.now);
   c.store.putInode(e.source);
@@ -107,16 +112,12 @@ void exchangeNames(Context& c, Ends& e, Inode& target, Bytes fromName, Bytes toN
   if (e.source.directory()) {
     e.from().nlink -= 1;
     e.to().nlink += 1;
-    savePermissionsAtMove(c, e.source, e.to().ino);
-    e.source.parent = e.to().ino;
-    followParentDefault(c.store, e.source);
+    reparent(c, e.source, e.to().ino);
   }
   if (target.directory()) {
     e.to().nlink -= 1;
     e.from().nlink += 1;
-    savePermissionsAtMove(c, target, e.from().ino);
-    target.parent = e.from().ino;
-    followParentDefault(c.store, target);
+    reparent(c, target, e.from().ino);
   }
   stampChange(e.source, c.now);
   stampChange(target, c.now);

@@ -34,6 +34,7 @@ struct RulesWorld : PastWorld {
     };
     return run(command).err;
   }
+  uint64_t wholeSince(uint64_t directory) { return q.past().rule(InodeId(directory))->wholeSince; }
   uint64_t limitOn(uint64_t directory) {
     auto store = q.store();
     auto quota = meta::quotaOn(store, InodeId(directory));
@@ -49,6 +50,7 @@ struct ModelledRules : RulesWorld {
     std::optional<uint32_t> days = {};
     bool enforced = false;
     uint64_t own = 0, each = 0;
+    uint64_t unkeptAt = 0;  // the last time at which an enforced rule let it keep nothing
   };
 
   explicit ModelledRules(uint64_t seed) : random(seed) {}
@@ -65,7 +67,7 @@ struct ModelledRules : RulesWorld {
   void changeRule(uint64_t ino) {
     auto& node = nodes[ino];
     std::optional<uint32_t> days;
-    if (ino == kTop || random.chance(80)) days = random.below(5);
+    if (ino == kTop || random.chance(80)) days = random.chance(20) ? 0 : random.below(5);
     auto how = static_cast<Enforcement>(random.below(3));
     bool admin = random.chance(50);
     bool enforced =
@@ -117,10 +119,12 @@ struct ModelledRules : RulesWorld {
   void compare() {
     auto store = q.store();
     meta::EnforcerCache cache;
-    std::set<uint64_t> aboveEnforced;
+    std::set<uint64_t> aboveEnforced, aboveLimited;
     std::vector<InodeId> limited;
     for (auto& [ino, node] : nodes) {
       for (auto up = ino; node.enforced && up != 0; up = nodes[up].parent) aboveEnforced.insert(up);
+      for (auto up = ino; node.own + node.each != 0 && up != 0; up = nodes[up].parent)
+        aboveLimited.insert(up);
     }
     for (auto& [ino, node] : nodes) {
       auto limit = node.own != 0 || ino == kTop ? node.own : nodes[node.parent].each;
@@ -130,6 +134,12 @@ struct ModelledRules : RulesWorld {
       EXPECT_EQ(meta::ruleOf(store, InodeId(ino), &cache).days, daysAt(ino));
       EXPECT_EQ(meta::touchesEnforcedRule(store, InodeId(ino)),
                 aboveEnforced.contains(ino) || capAt(ino) != UINT32_MAX);
+      bool touchesQuota = aboveLimited.contains(ino);
+      for (auto up = ino; up != 0; up = nodes[up].parent)
+        touchesQuota |= nodes[up].own + nodes[up].each != 0;
+      EXPECT_EQ(meta::touchesQuota(store, InodeId(ino)), touchesQuota);
+      if (capAt(ino) == 0) node.unkeptAt = nanosOf(now) - 1;
+      if (daysAt(ino) != 0) EXPECT_GT(wholeSince(ino), node.unkeptAt);
     }
     EXPECT_TRUE(meta::directoriesWithLimits(store, InodeId(), SIZE_MAX) == limited);
   }
@@ -178,6 +188,63 @@ TEST(SpaceRules, EnforcingExpiresEarlierTrashAndARuleThatReturnsKnowsOfTheGap) {
   w.setRule(scratch, 0, Enforcement::OFF);
   EXPECT_EQ(w.q.past().rule(InodeId(own))->days, 3650U);
   EXPECT_GT(w.q.past().rule(InodeId(own))->wholeSince, during);
+}
+
+TEST(SpaceRules, ATreeThatLeavesAnEnforcedRuleTakesItsGapAlongAndGivesItToNoOther) {
+  RulesWorld w;
+  auto scratch = w.mkdir(kTop, "scratch").ino, moved = w.mkdir(scratch, "d").ino;
+  auto own = w.mkdir(moved, "own").ino, plain = w.mkdir(moved, "plain").ino;
+  auto exempt = w.mkdir(moved, "exempt").ino, other = w.mkdir(kTop, "other").ino;
+  w.keep(own, 30, 0);
+  w.setRule(exempt, 30, Enforcement::ON);
+  w.setRule(scratch, 0, Enforcement::ON);
+  auto during = w.pass(kHour);
+  w.pass(kHour);
+  w.rename(scratch, "d", kTop, "d");
+  auto after = w.pass(kHour);
+  w.pass(kHour);
+  w.rename(moved, "plain", kTop, "plain");
+  w.rename(kTop, "other", moved, "other");
+  for (auto directory : {moved, own, plain}) {
+    EXPECT_EQ(w.sizeAt(directory, "", during), -1);
+    EXPECT_NE(w.sizeAt(directory, "", after), -1);
+  }
+  for (auto directory : {kTop, exempt, other}) EXPECT_NE(w.sizeAt(directory, "", during), -1);
+}
+
+TEST(SpaceRules, AnOverriddenRuleKeepsItsOwnGap) {
+  RulesWorld w;
+  auto own = w.mkdir(kTop, "own").ino;
+  w.keep(own, 0, 0);
+  auto during = w.pass(kHour);
+  w.keep(own, 30, 0);
+  w.setRule(kTop, 7, Enforcement::ON);
+  EXPECT_GT(w.wholeSince(own), during);
+  w.keep(own, 3, 0);
+  EXPECT_GT(w.wholeSince(own), during);
+}
+
+TEST(SpaceRules, OneUsersSubdirectoriesUnderADefaultHinderNobodyElse) {
+  constexpr uint64_t kMade = 5000;
+  RulesWorld w(kNameStoreFormat, 0);
+  w.watch = false;
+  auto shared = w.mkdir(kTop, "shared", 01777).ino, other = w.mkdir(kTop, "other").ino;
+  w.setLimit(shared, 100, true);
+  w.uid = 1001;
+  std::vector<uint64_t> made(kMade);
+  for (auto& ino : made) ino = w.mkdir(shared, std::to_string(w.index)).ino;
+  w.uid = 1002;
+  EXPECT_EQ(w.limitOn(w.mkdir(shared, "mine").ino), 100U);
+  w.uid = 0;
+  auto store = w.q.store();
+  EXPECT_LT(w.kv.accessesOf([&] { EXPECT_FALSE(meta::touchesQuota(store, InodeId(other))); }),
+            100U);
+  EXPECT_LT(w.kv.accessesOf([&] { EXPECT_EQ(w.setLimit(other, 5, false), Errno::OK); }), 100U);
+  EXPECT_LT(meta::directoriesWithSettings(store, InodeId(), SIZE_MAX).size(), 3U);
+  EXPECT_LT(w.kv.accessesOf([&] { w.setLimit(shared, 0, true); }), kMade);
+  for (auto ino : made) ASSERT_EQ(w.limitOn(ino), 0U);
+  w.setLimit(shared, 200, true);
+  for (auto ino : made) ASSERT_EQ(w.limitOn(ino), 200U);
 }
 
 TEST(SpaceRules, AClusterWithoutHistoryCanEnforceThat) {

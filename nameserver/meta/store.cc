@@ -118,7 +118,10 @@ void Store::eraseInode(const Inode& inode) {
   eraseHome(inode.ino);
   eraseIfThere(Table::USAGE, key(UsageKey::EXTRAS, inode.ino.value));
   eraseIfThere(Table::META, key(MetaKey::DATA_VERSION, inode.ino.value));
-  if (inode.directory()) eraseIfThere(Table::META, key(MetaKey::COMPLETE_SINCE, inode.ino.value));
+  if (inode.directory()) {
+    eraseIfThere(Table::META, key(MetaKey::COMPLETE_SINCE, inode.ino.value));
+    eraseIfThere(Table::META, key(MetaKey::HISTORY_GAP, inode.ino.value));
+  }
   if (inode.kept) return changePast([&](PastSums& sums) { sums.bytes -= inode.allocated; });
   changeCounts([](CountsRecord& c) { c.inodes -= 1; });
 }

@@ -20,8 +20,8 @@
 //  12: lets stores convert their index (B11), and is backed up in compact form. A program that does not know of these could read neither.
 //  13: stores data versions in a group (stored_versions.h). A program that does not know of them would leave them outdated.
 //      It also keeps the unused inode numbers of evicted restricted sessions (A22).
-//  14: may have load limits, enforced retention rules and default quotas for subdirectories. A program that does not know of them would
-//      apply the log differently.
+//  14: may have load limits, enforced retention rules and default quotas for subdirectories, and paces expiry by depth (L8). A program
+//      that does not know of these would apply the log differently.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

@@ -70,8 +70,8 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   std::vector<status::LimitRates> loadLimits() { return limits_.summary(); }
   uint64_t bytesReclaimable() { return freeSpace_.bytesReclaimable(); }
   const OldDataMeter& oldData() const { return oldData_; }
-  QuotaSummary quotaSummary() { return quotas_.summary(); }
-  std::vector<QuotaReport> fullestQuotas(size_t max) { return quotas_.fullest(max); }
+  QuotaSummary quotaSummary() { return quotas_.survey().summary(); }
+  std::vector<QuotaReport> fullestQuotas() { return quotas_.survey().fullest(); }
   SnapshotSummary snapshotSummary() { return snapshots_.summary(); }
   OffsiteSummary offsiteSummary() { return offsite_.summary(); }
   std::vector<MirroredDirectory> mirrored() { return offsite_.mirrored(); }

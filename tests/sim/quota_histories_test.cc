@@ -135,6 +135,33 @@ TEST(QuotaHistories, Q3OpenFilesComeUnderNewAndLoweredQuotas) {
   EXPECT_EQ(c.write(0, made.opened.handle, std::string(51, 'x')), Errno::OK);
 }
 
+TEST(QuotaHistories, Q10ADirectoryThatMovesBetweenDefaultsObeysTheNewLimitsAtOnce) {
+  for (bool limitsParent : {false, true}) {
+    SCOPED_TRACE(limitsParent);
+    QuotaHistory c;
+    auto large = c.get(c.vfs(1).mkdir(kRootInode, "large", 0777, {}))->ino;
+    auto small = c.get(c.vfs(1).mkdir(kRootInode, "small", 0777, {}))->ino;
+    auto& quotas = c.vfs(1).quotas();
+    auto limitTo = [&](uint64_t bytes) {
+      return c.get(limitsParent ? quotas.set(small, {bytes}, {})
+                                : quotas.setDefault(small, {bytes}, {}));
+    };
+    for (auto parent : {large, small})
+      ASSERT_EQ(c.get(quotas.setDefault(parent, {kQuotaBytes}, {})), Errno::OK);
+    auto move = [&] { return c.get(c.vfs(1).rename(large, "d", small, "d", 0, {})); };
+    ASSERT_EQ(limitTo(4), Errno::OK);
+    auto moved = c.get(c.vfs(0).mkdir(large, "d", 0777, {}))->ino;
+    auto file = c.get(c.vfs(0).create(moved, "f", 0644, O_RDWR | O_CREAT, {}))->opened.handle;
+    ASSERT_EQ(c.write(0, file, "12345"), Errno::OK);
+    ASSERT_EQ(move(), Errno::QUOTA) << "uncommitted writes count";
+    ASSERT_EQ(limitTo(50), Errno::OK);
+    ASSERT_EQ(c.write(0, file, "123456"), Errno::OK);
+    ASSERT_EQ(move(), Errno::OK);
+    EXPECT_EQ(c.write(0, file, std::string(51, 'x')), Errno::QUOTA);
+    EXPECT_EQ(c.write(0, file, std::string(50, 'x')), Errno::OK);
+  }
+}
+
 TEST(QuotaHistories, Q6FilesWithoutANameCountUntilTheyAreClosed) {
   QuotaHistory c;
   EXPECT_EQ(c.fill(0, ""), kQuotaBytes);

@@ -71,6 +71,10 @@ Task<void> CommandProposer::run(SessionId id, CommandMessage command, Durable wh
   if (entersQuota) leases_.startRecall(entersQuota);
   pending->outcome = kj::mv(KJ_ASSERT_NONNULL(tried.value));
   if (creates) holders_.noteCreated(InodeId(pending->outcome->getRoot<schema::Outcome>().getIno()));
+  if (moves && pending->outcome->getRoot<schema::Outcome>().getErr() == Errno::OK) {
+    for (auto& [top, closure] : pending->closures)
+      tasks_.add(quotas_.reopenAfterMove(top, kj::mv(closure)));
+  }
   pending->closures.clear();
   pending->overdrafts.clear();
   done->fulfill(kj::mv(pending));

@@ -210,6 +210,12 @@ Task<void> QuotaAdmission::awaitReservations(InodeId from, InodeId to, Usage nee
     co_await env_.clock.timer().afterDelay(kRoomPollMs * kj::MILLISECONDS);
 }
 
+Task<void> QuotaAdmission::reopenAfterMove(InodeId moved, kj::Own<LeaseBarrier::Closure> closure) {
+  if (moved != kRootInode && ledger_.noteMoved(moved))
+    co_await awaitReservations(InodeId(), moved, {1, 1});
+  closure = nullptr;
+}
+
 bool QuotaAdmission::exceedsMetadataLimit(schema::Command::Reader command) {
   auto what = command.getDo();
   bool exceeds = what.isSetxattr() && quotaExceededBy(what.getSetxattr());

@@ -35,6 +35,8 @@ class QuotaAdmission {
   // If that does not fit: for what other clients have deleted there and not sent yet (D3).
   Task<void> awaitReservations(InodeId from, InodeId to, Usage needed);
   // Until none is in the way under meta::quotasEntered().
+  Task<void> reopenAfterMove(InodeId moved, kj::Own<LeaseBarrier::Closure> closure);
+  // Keeps that tree closed until its clients have returned the credit that no longer fits.
 
   class InFlight {
     // Growth that was admitted and may not be in the totals yet.

@@ -2,6 +2,8 @@
 
 #include "common/base/limits.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -79,6 +81,28 @@ QuotaLedger::Chain QuotaLedger::withOpenFiles(Chain quotas) {
     }
   }
   return quotas;
+}
+
+std::vector<InodeId> QuotaLedger::quotasWithReservations() const {
+  std::vector<InodeId> quotas;
+  quotas.reserve(reserved_.size());
+  for (auto& [quota, amount] : reserved_) quotas.push_back(quota);
+  return quotas;
+}
+
+bool QuotaLedger::noteMoved(InodeId directory) {
+  if (!reserved_.contains(directory)) return false;
+  auto store = queries_.store();
+  auto over = meta::quotasOver(store, directory);
+  for (auto& [key, reservation] : std::map(reservations_)) {
+    auto& quotas = reservation.quotas;
+    auto moved = std::ranges::find(quotas, directory, &meta::Quota::directory);
+    if (moved == quotas.end()) continue;
+    quotas.erase(moved, quotas.end());
+    quotas.insert(quotas.end(), over.begin(), over.end());
+    set(key, kj::mv(reservation));
+  }
+  return true;
 }
 
 Usage QuotaLedger::reservedUnder(InodeId quota) const {

@@ -37,6 +37,9 @@ class QuotaLedger final : private SessionObserver {
   bool reclaim(const Chain& quotas, Usage needed);
   // True if reservations are in the way; their holders are then asked to return them.
   Chain withOpenFiles(Chain quotas);  // added to what they use
+  std::vector<InodeId> quotasWithReservations() const;
+  bool noteMoved(InodeId directory);
+  // The reservations under its quota now count against the quotas over it. False: there are none.
 
   void tick();  // forgets the reservations of silent clients
 

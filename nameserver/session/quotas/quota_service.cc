@@ -7,22 +7,6 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kUsageSettleMs = 3'000;
-constexpr uint64_t kQuotaNearlyFullShare = 20;  // of a limit that is left
-
-bool isNearlyFull(const meta::Quota& quota) {
-  auto room = quota.room();
-  return room.bytes <= quota.limit.bytes / kQuotaNearlyFullShare ||
-         room.inodes <= quota.limit.inodes / kQuotaNearlyFullShare;
-}
-
-double usedShare(const meta::Quota& quota) {
-  auto share = [](uint64_t used, uint64_t limit) {
-    return limit == 0 ? 0 : static_cast<double>(used) / static_cast<double>(limit);
-  };
-  auto most = std::max(share(quota.used.bytes, quota.limit.bytes),
-                       share(quota.used.inodes, quota.limit.inodes));
-  return isNearlyFull(quota) ? std::max(most, 1.0) : most;
-}
 
 }  // namespace
 
@@ -65,7 +49,8 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::QuotasParams::Reader par
   std::vector<std::pair<InodeId, std::string>> found;
   meta::Caller user{rightsOf(params.getCredentials()), store};
   for (auto one : looked) {
-    if (!params.getDefaults() && !meta::hasQuotaRecord(store, one)) continue;
+    bool showsDefault = params.getDefaults() && meta::hasDefaultQuota(store, one);
+    if (!showsDefault && !meta::quotaOn(store, one)) continue;
     // The usage of a directory is shown to those who can list it.
     if (!user.may(meta::heldInode(store, one), meta::kMayRead | meta::kMaySearch)) continue;
     if (auto path = requests_.pathTo(one, directory, client, params.getCredentials()))
@@ -119,8 +104,9 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::SetDefaultQuotaParams::R
   auto applied = co_await barrier_.proposeDrained(directory, kj::mv(command));
   auto store = queries_.store();
   kj::Vector<kj::Promise<void>> returned;  // reservations under the old limit
-  for (auto one : meta::defaultedIn(store, directory)) {
-    if (ledger_.reclaim({meta::quotaOn(store, one).value()}, {1, 1}))
+  for (auto one : ledger_.quotasWithReservations()) {
+    if (store.inode(one).orDefault({}).parent != directory) continue;
+    if (auto quota = meta::quotaOn(store, one); quota && ledger_.reclaim({*quota}, {1, 1}))
       returned.add(admission_.awaitReservations(InodeId(), one, {1, 1}));
   }
   co_await kj::joinPromises(returned.releaseAsArray());
@@ -180,36 +166,11 @@ void QuotaService::narrow(InodeId ino, schema::Statfs::Builder stat) {
 
 Task<bool> QuotaService::countSome() {
   auto store = queries_.store();
-  if (!meta::isCounting(store)) co_return false;
+  if (!meta::isCounting(store)) co_return survey_.scanSome();
   auto command = stamper_.own();
   command->getRoot<schema::Command>().getDo().setCountUsage();
   auto err = co_await requests_.propose(kj::mv(command));
   co_return err == Errno::OK;
-}
-
-QuotaSummary QuotaService::summary() {
-  auto store = queries_.store();
-  QuotaSummary summary{.usage = meta::usageState(store)};
-  for (auto& quota : meta::quotasAfter(store, InodeId(), SIZE_MAX)) {
-    summary.count += 1;
-    summary.full += isNearlyFull(quota);
-  }
-  return summary;
-}
-
-std::vector<QuotaReport> QuotaService::fullest(size_t max) {
-  auto store = queries_.store();
-  auto quotas = meta::quotasAfter(store, InodeId(), SIZE_MAX);
-  std::stable_sort(quotas.begin(), quotas.end(),
-                   [](auto& a, auto& b) { return usedShare(a) > usedShare(b); });
-  quotas.resize(std::min(quotas.size(), max));
-  std::vector<QuotaReport> all;
-  for (auto& quota : quotas) {
-    auto paths = queries_.paths(quota.directory);
-    if (paths.ok() && !paths->empty())
-      all.push_back({paths->front(), quota.used, quota.limit, isNearlyFull(quota)});
-  }
-  return all;
 }
 
 }  // namespace dfs

@@ -8,20 +8,9 @@
 #include "nameserver/blocks/old_data_meter.h"
 #include "nameserver/session/base/tree_requests.h"
 #include "nameserver/session/quotas/quota_admission.h"
+#include "nameserver/session/quotas/quota_survey.h"
 
 namespace dfs {
-
-struct QuotaSummary {
-  uint64_t count = 0;
-  uint64_t full = 0;  // 95 % or more of a limit is used
-  meta::UsageState usage = meta::UsageState::OFF;
-};
-
-struct QuotaReport {
-  std::string path;
-  Usage used, limit;
-  bool full = false;  // as in QuotaSummary
-};
 
 class QuotaService {
  public:
@@ -53,9 +42,8 @@ class QuotaService {
                     Rpc::HistoryUsageResults::Builder results);
   void narrow(InodeId ino, schema::Statfs::Builder stat);  // to the quotas over it
 
-  Task<bool> countSome();  // true: there is more to do
-  QuotaSummary summary();
-  std::vector<QuotaReport> fullest(size_t max);  // by the share of a limit that is used
+  Task<bool> countSome();  // for Q2, then for the survey; true: there is more to do
+  QuotaSurvey& survey() { return survey_; }
 
  private:
   CommandMessage commandFor(schema::SetQuota::Reader wanted, bool each);
@@ -69,6 +57,7 @@ class QuotaService {
   QuotaAdmission& admission_;
   TreeRequests& requests_;
   const OldDataMeter& meter_;
+  QuotaSurvey survey_{env_.clock, queries_};
 };
 
 }  // namespace dfs

@@ -1,12 +1,11 @@
 #include "nameserver/session/snapshots/held_space.h"
 
-#include "nameserver/meta/block_claims.h"
 #include "nameserver/meta/preimages.h"
 
 namespace dfs {
 namespace {
 
-constexpr uint32_t kPreimagesPerScanStep = 1024;
+constexpr uint32_t kPreimagesPerScanStep = 1024, kBlockUsesPerScanStep = 8192;
 constexpr uint64_t kRestPerScanStepMs = 250;
 
 }  // namespace
@@ -47,28 +46,52 @@ void HeldSpace::step() {
     running_.next = meta::textOf(prefix);
   }
   auto at = store.from(meta::Table::SNAPSHOT, meta::bytesOf(running_.next));
-  for (uint32_t seen = 0; meta::hasPrefix(*at, prefix); at->next(), ++seen) {
-    if (seen == kPreimagesPerScanStep) {
-      running_.next = meta::textOf(at->key());
-      return;
-    }
-    if (auto row = meta::ownedRow(store, at->key())) countBlock(store, row->block, row->holes);
+  uint32_t usesLeft = kBlockUsesPerScanStep;
+  for (uint32_t seen = 0; countBlock(store, usesLeft) && meta::hasPrefix(*at, prefix);
+       at->next(), ++seen) {
+    if (seen == kPreimagesPerScanStep) return;
+    running_.next = meta::textOf(at->key()) + '\0';
+    auto row = meta::ownedRow(store, at->key());
+    if (row && !running_.counted.contains(row->block))
+      running_.block =
+          BlockCount{row->block, row->holes, meta::textOf(meta::key(row->block.value))};
   }
+  if (running_.block) return;
   finished_ = std::exchange(running_, {});
   finished_.counted.clear();
   nextScanMs_ = clock_.bootMs() + finished_.steps * kRestPerScanStepMs;
 }
 
-void HeldSpace::countBlock(meta::Store& store, BlockId block, const HoleMap& holes) {
-  if (running_.counted.contains(block)) return;
-  uint64_t preimages = 0;
-  for (auto& claim : meta::claimsOn(store, block)) {
-    if (claim.user.of != meta::BlockUser::SNAPSHOT) continue;
-    ++preimages;
-    running_.bytes[claim.user.id] += claim.bytes(holes);
-    running_.totalBytes += claim.bytes(holes);
+bool HeldSpace::countBlock(meta::Store& store, uint32_t& usesLeft) {
+  if (!running_.block) return true;
+  auto& block = *running_.block;
+  auto at = store.from(meta::Table::BLOCK, meta::bytesOf(block.next));
+  for (; meta::hasPrefix(*at, meta::key(block.id.value)); at->next(), --usesLeft) {
+    auto k = at->key();
+    if (usesLeft == 0) {
+      block.next = meta::textOf(k);
+      return false;
+    }
+    if (meta::isPreimageUse(k)) {
+      auto& end = block.ends[meta::keyNumber(k, 3)];
+      end = std::max(end, meta::decodeNumber(at->value()));
+      ++block.preimages;
+    } else {
+      auto row = store.row(InodeId(meta::keyNumber(k, 1)), meta::keyNumber(k, 2));
+      block.endInFiles = std::max<uint64_t>(block.endInFiles, row.orDefault(meta::RowRecord()).end);
+    }
   }
-  if (preimages > 1) running_.counted.insert(block);
+  if (block.preimages > 1) running_.counted.insert(block.id);
+  auto covered = block.endInFiles;
+  for (auto [snapshot, end] : block.ends) {
+    if (end <= covered) continue;
+    auto bytes = block.holes.allocated(end) - block.holes.allocated(covered);
+    running_.bytes[snapshot] += bytes;
+    running_.totalBytes += bytes;
+    covered = end;
+  }
+  running_.block.reset();
+  return true;
 }
 
 }  // namespace dfs

@@ -10,6 +10,7 @@
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/snapshot_table.h"
 
+#include <optional>
 #include <set>
 
 namespace dfs {
@@ -24,17 +25,25 @@ class HeldSpace {
   bool scanSome();        // in the background; true: there is more to do
 
  private:
+  struct BlockCount {
+    BlockId id;
+    HoleMap holes;
+    std::string next;  // key of a use
+    uint64_t endInFiles = 0, preimages = 0;
+    std::map<uint64_t, uint64_t, std::greater<>> ends = {};  // by snapshot
+  };
   struct Scan {
     uint64_t appliedIndex = 0;  // at its start
     uint64_t steps = 0, totalBytes = 0;
     std::string next;                    // key
     std::map<uint64_t, uint64_t> bytes;  // by snapshot
     std::set<BlockId> counted;           // only those with several pre-images
+    std::optional<BlockCount> block;     // whose uses are being read
   };
   bool isOutdated();
   void refreshIfCheap();
   void step();
-  void countBlock(meta::Store& store, BlockId block, const HoleMap& holes);
+  bool countBlock(meta::Store& store, uint32_t& usesLeft);  // false: it continues in the next step
 
   Clock& clock_;
   Queries& queries_;

@@ -64,7 +64,14 @@ class TestKv final : public Kv {
   }
   size_t size(meta::Table table) { return maps_[static_cast<uint8_t>(table)].size(); }
 
-  uint64_t writes = 0, gets = 0, cursors = 0;
+  uint64_t accesses() const { return writes + gets + cursors + cursorSteps; }
+  template <typename Work> uint64_t accessesOf(Work work) {
+    auto before = accesses();
+    work();
+    return accesses() - before;
+  }
+
+  uint64_t writes = 0, gets = 0, cursors = 0, cursorSteps = 0;
 
  private:
   class Cursor final : public KvCursor {
@@ -78,6 +85,7 @@ class TestKv final : public Kv {
     Bytes key() override { return valid() ? bytes(at_->first) : Bytes(); }
     Bytes value() override { return valid() ? bytes(at_->second) : Bytes(); }
     void next() override {
+      kv_.cursorSteps += 1;
       if (valid()) ++at_;
     }
 
