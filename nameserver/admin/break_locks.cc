@@ -2,6 +2,7 @@
 
 #include "common/net/audit_log.h"
 #include "nameserver/admin/admin.h"
+#include "nameserver/meta/access.h"
 
 namespace dfs {
 
