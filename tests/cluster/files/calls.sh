@@ -9,7 +9,7 @@ up --stores 2 --mounts 2 --replicas 2
 
 cat > "$ROOT/costs.py" <<'P'
 import json, os, statistics, subprocess, sys
-mount, worst = sys.argv[1], 0
+mount, settle, worst = sys.argv[1], sys.argv[2:], 0
 
 
 def counts():
@@ -21,6 +21,8 @@ for line in sys.stdin:
     names, stores, command = line.strip().split(' ', 2)
     spent = []
     for i in range(20):
+        if settle:
+            subprocess.run(settle, stdout=subprocess.DEVNULL, check=True)
         os.statvfs(mount)  # sends the batch that earlier commands left: on a slow machine it would count for this one
         before = counts()
         subprocess.run(['bash', '-c', command], env={**os.environ, 'M': mount, 'i': str(i)}, stdout=subprocess.DEVNULL, check=True)
@@ -31,7 +33,7 @@ for line in sys.stdin:
     worst |= not good
 sys.exit(worst)
 P
-costs() { python3 "$ROOT/costs.py" "$1" || fail "too many calls"; }
+costs() { python3 "$ROOT/costs.py" "$@" || fail "too many calls"; } # MOUNT [COMMAND to run before each]
 
 mkdir "$M1/d" "$M1/d/sub" "$M1/shared"
 setfacl -d -m g:50:rwx "$M1/shared"
@@ -53,8 +55,12 @@ costs "$M1" <<'C'
 0 0 chmod 600 $M/d/f$i
 0 1 echo text > $M/shared/f$i; chmod 640 $M/shared/f$i
 0 1 dd if=/dev/zero of=$M/d/w$i bs=3000 count=10 status=none
+C
+# Each file is committed by a call some seconds later, which must not count for a later command.
+costs "$M1" "$DFS" sync "$M1" <<'C'
 12 30 mkdir $M/e$i; for j in {1..60}; do echo $j > $M/e$i/$j; done
 C
+"$DFS" sync "$M1" > /dev/null
 sqlite3 "$M1/d/db" 'create table t (x); insert into t values (1)'
 costs "$M1" <<'C'
 1 1 for j in {1..50}; do echo 'select * from t;'; done | sqlite3 $M/d/db
