@@ -54,7 +54,10 @@ kj::AutoCloseFd lockNotes(const std::string& directory) {
   // A new mount may get the number of one whose process is still ending. Not the directory itself, which any user could lock.
   auto path = directory + "/.lock";
   kj::AutoCloseFd lock(open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-  while (flock(lock, LOCK_EX) != 0 && errno == EINTR) continue;
+  // A killed mount keeps the lock while one of its threads waits in the kernel, perhaps for its successor. Notes are best effort.
+  constexpr int kNoteTries = 100, kNotePauseUs = 10'000;
+  for (int i = 0; i < kNoteTries && flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; ++i)
+    usleep(kNotePauseUs);
   return lock;
 }
 
