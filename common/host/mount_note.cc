@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <kj/exception.h>
 #include <kj/io.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -48,17 +47,6 @@ bool isTrusted(const std::string& directory, uint32_t uid = geteuid()) {
 kj::AutoCloseFd openNote(const std::string& path, int mode) {
   // Root opens those of other users too: follow no link, wait for no FIFO.
   return kj::AutoCloseFd(open(path.c_str(), mode | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-}
-
-kj::AutoCloseFd lockNotes(const std::string& directory) {
-  // A new mount may get the number of one whose process is still ending. Not the directory itself, which any user could lock.
-  auto path = directory + "/.lock";
-  kj::AutoCloseFd lock(open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-  // A killed mount keeps the lock while one of its threads waits in the kernel, perhaps for its successor. Notes are best effort.
-  constexpr int kNoteTries = 100, kNotePauseUs = 10'000;
-  for (int i = 0; i < kNoteTries && flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; ++i)
-    usleep(kNotePauseUs);
-  return lock;
 }
 
 nlohmann::json readNote(int file) {
@@ -123,7 +111,6 @@ void writeMountNote(const MountNote& note) {
   json["top"] = note.top;
   if (note.supervisor != 0) json["supervisor"] = note.supervisor;
   json[kUnconfirmed] = true;
-  auto lock = lockNotes(directory);
   auto written = kj::runCatchingExceptions(
       [&]() { replaceFile(fileOf(directory, note.device), dumped(json) + "\n"); });
   (void)written;  // best effort
@@ -168,25 +155,17 @@ bool OpenMountNote::awaitsRecovery() const {
   return false;
 }
 
-void OpenMountNote::confirmSaved() {
-  (void)!ftruncate(file_, 0);
+void OpenMountNote::retire(int32_t writer, bool saved) {
+  struct stat st {};
+  if (pid() != writer || fstat(file_, &st) != 0) return;
+  // In one write, so that a kill cannot make it look confirmed.
+  auto text = saved ? std::string() : dumped(nlohmann::json{{kUnconfirmed, true}});
+  text.resize(st.st_size, ' ');
+  (void)!pwrite(file_, text.data(), text.size(), 0);
 }
 
 bool OpenMountNote::awaitsConfirmation() const {
   return readNote(file_).contains(kUnconfirmed);
-}
-
-void removeMountNote(uint64_t device, int32_t pid) {
-  if (!isTrusted(ownDirectory())) return;
-  auto lock = lockNotes(ownDirectory());
-  auto file = fileOf(ownDirectory(), device);
-  KJ_IF_MAYBE(note, noteIn(openNote(file, O_RDONLY))) {
-    std::error_code ec;  // best effort, as the writing
-    if (note->pid != pid) return;
-    if (geteuid() == 0) fs::remove(deputySocket(device), ec);
-    fs::remove(remountSocket(device, geteuid()), ec);
-    fs::remove(file, ec);
-  }
 }
 
 std::string remountSocket(uint64_t device, uint32_t owner) {

@@ -2,6 +2,9 @@
 // What a live mount leaves behind for the tools: which cluster it belongs to. One small file for each, named by the device number
 // that stat() shows, in /run/dfs/mounts (or, without root, in a directory of the user's own below /tmp).
 //
+// The names belong to the mount that has the number, which the kernel reuses as soon as a mount is gone. So an ending mount touches
+// no name: it invalidates its note through a descriptor, and the next mount with that number replaces note and sockets.
+//
 // Thread: any; blocking, small.
 
 #include <kj/io.h>
@@ -32,8 +35,6 @@ void useKeyDirectory(const std::string& directory);
 void writeMountNote(
     const MountNote&
         note);  // best effort: a mount without one works, only the tools need --nameserver
-void removeMountNote(uint64_t device, int32_t pid);
-// Only that process's own: the number of a mount that has gone may be another's already.
 kj::Maybe<MountNote> mountNoteOf(const std::string& path);
 // Of the mount in which `path` lies. Asks the kernel only, never the mount: its servers may be away.
 kj::Maybe<MountNote> mountNoteAt(uint64_t device);
@@ -44,7 +45,7 @@ class OpenMountNote {
   OpenMountNote(uint64_t device, uint32_t owner);
   int32_t pid() const;  // 0 without a note
   bool awaitsRecovery() const;  // its process is dead, and a successor will replace the note
-  void confirmSaved();
+  void retire(int32_t writer, bool saved);  // if that process wrote it, it no longer counts as a note
   bool awaitsConfirmation() const;  // false for an older mount, which never confirms
 
  private:
@@ -56,8 +57,7 @@ std::string remountSocket(uint64_t device, uint32_t owner);
 // kRemounted and the new version, or a sentence on why the old program stays.
 inline constexpr std::string_view kRemounted = "remounted ";
 
-std::string deputySocket(
-    uint64_t device);  // beside the note of a mount of root's, and removed with it
+std::string deputySocket(uint64_t device);  // beside the note of a mount of root's; it outlasts the mount
 bool areClosedSockets(
     const std::vector<std::string>& nameservers);  // Unix ones, denied to this user
 

@@ -7,14 +7,13 @@
 #include <unistd.h>
 
 #include <fstream>
-#include <thread>
 
 namespace dfs {
 namespace {
 
 constexpr uint64_t kNoDevice = 0xfffffffffff1;
 
-TEST(MountNote, IsReadAsItWasWrittenUntilItIsRemoved) {
+TEST(MountNote, IsReadAsItWasWrittenUntilItIsRetired) {
   auto latin = std::string("/mnt/a b\n") + "\xe9";
   writeMountNote({kNoDevice, latin, {"host:1", "unix:/x"}, 42, "/sub", {"soft"}});
   auto note = KJ_ASSERT_NONNULL(mountNoteAt(kNoDevice));
@@ -23,24 +22,30 @@ TEST(MountNote, IsReadAsItWasWrittenUntilItIsRemoved) {
   EXPECT_EQ(note.pid, 42);
   EXPECT_EQ(note.subdir, "/sub");
   EXPECT_EQ(note.words, std::vector<std::string>{"soft"});
-  removeMountNote(kNoDevice, 43);  // the number was another mount's before
+  OpenMountNote(kNoDevice, geteuid()).retire(43, true);  // the number was another mount's before
   EXPECT_FALSE(mountNoteAt(kNoDevice) == nullptr);
-  removeMountNote(kNoDevice, 42);
+  OpenMountNote(kNoDevice, geteuid()).retire(42, true);
   EXPECT_TRUE(mountNoteAt(kNoDevice) == nullptr);
   EXPECT_TRUE(mountNoteOf("/nonexistent/file") == nullptr);
 }
 
 TEST(MountNote, AnEndingMountLeavesTheNoteOfItsSuccessor) {
-  // A long note takes a while to parse, and the new one is written meanwhile.
-  const std::vector<std::string> words(10'000, "w");
-  for (int round = 0; round < 20; ++round) {
-    writeMountNote({kNoDevice, "/old", {"host:1"}, 42, "", words});
-    std::thread ending(removeMountNote, kNoDevice, 42);
-    writeMountNote({kNoDevice, "/new", {"host:1"}, 43, "", {}});
-    ending.join();
-    EXPECT_EQ(mountNoteAt(kNoDevice).orDefault(MountNote()).pid, 43);
+  writeMountNote({kNoDevice, "/old", {"host:1"}, 42, "", {}});
+  OpenMountNote ending(kNoDevice, geteuid());
+  writeMountNote({kNoDevice, "/new", {"host:1"}, 43, "", {}});
+  ending.retire(42, true);
+  EXPECT_EQ(mountNoteAt(kNoDevice).orDefault(MountNote()).pid, 43);
+  OpenMountNote(kNoDevice, geteuid()).retire(43, true);
+}
+
+TEST(MountNote, ARetiredOneStillTellsWhetherAllWasSaved) {
+  for (bool saved : {false, true}) {
+    writeMountNote({kNoDevice, "/mnt", {"host:1"}, 42, "", {}});
+    OpenMountNote watching(kNoDevice, geteuid());
+    OpenMountNote(kNoDevice, geteuid()).retire(42, saved);
+    EXPECT_EQ(watching.awaitsConfirmation(), !saved);
+    EXPECT_TRUE(mountNoteAt(kNoDevice) == nullptr);
   }
-  removeMountNote(kNoDevice, 43);
 }
 
 TEST(MountNote, OneThatSomebodyHasSpoiltCountsAsNone) {

@@ -134,10 +134,7 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
 Mount::~Mount() noexcept(false) {
   endSuccession();
   offering_ = nullptr;
-  KJ_IF_MAYBE(note, note_) {
-    removeMountNote(device_, getpid());
-    if (saved_) note->confirmSaved();
-  }
+  KJ_IF_MAYBE(note, note_) note->retire(getpid(), saved_);
   // What still waits is answered, and so is all that comes until the invalidator has ended: the kernel
   // may hold it up for one of these. Then the Vfs goes, whose drops the invalidator was to make.
   ending_ = nullptr;
@@ -263,7 +260,7 @@ Task<void> Mount::startDeputies() {
   if (deputies_.get() == nullptr) {
     // Users reach an open cluster over TCP by themselves. It may be converted while it is mounted.
     if (!options_.nameservers.front().starts_with("unix:")) {
-      unlink(deputySocket(device_).c_str());  // of a mount that was killed
+      unlink(deputySocket(device_).c_str());  // of an earlier mount
       auto& trust = *env_.network.trust();
       while (trust.keys() == nullptr) co_await trust.changed();
     }

@@ -69,8 +69,8 @@ bool needsDeputy(const FileVerb& verb, const std::vector<Place>& places) {
     return false;
   }
   if (first.nameservers.front().starts_with("unix:")) return areClosedSockets(first.nameservers);
-  // Over TCP a mount has deputies only if it uses a key.
-  return geteuid() != 0 && access(deputySocket(first.device).c_str(), F_OK) == 0;
+  // Over TCP root's mount has deputies only if it uses a key.
+  return geteuid() != 0 && first.owner == 0 && access(deputySocket(first.device).c_str(), F_OK) == 0;
 }
 
 std::string commandName(const CLI::App& line) {

@@ -44,7 +44,7 @@ kj::Maybe<Place> inMount(const std::string& given, bool change) {
       useKeyDirectory(n->keys);  // with another key the same path may mean another file
       auto inside = path.substr(m->point == "/" ? 0 : m->point.size());
       if (given.ends_with("/")) inside += "/";
-      return Place{n->nameservers, inside, n->subdir + m->root, n->device, m->root, n->top};
+      return Place{n->nameservers, inside, n->subdir + m->root, n->device, m->root, n->top, m->owner};
     }
     failCommand(
         kExitUsage,

@@ -17,6 +17,7 @@ struct Place {
   uint64_t device = 0;     // of that mount; 0: it was not named by one
   std::string bound = {};  // of a bind mount: where it begins in the original
   uint64_t top = 0;        // as in that mount's note
+  uint32_t owner = 0;      // who has mounted it
 };
 
 inline constexpr const char* kPlaceForms =
