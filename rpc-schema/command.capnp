@@ -67,6 +67,8 @@ struct Command {
     changeOffsite @39 :OffsiteChange;
     # from format 14 on
     setLoadLimit @41 :LoadLimit;
+    # from format 15 on
+    setPolicy @42 :SetPolicy;
   }
   precondition @40 :Precondition;  # ignored below format 11
 }
@@ -142,6 +144,13 @@ struct HoleCorrection { ino @0 :UInt64; row @1 :T.Row; }
 struct SetQuota { directory @0 :UInt64; limit @1 :T.Usage; each @2 :Bool; }
 # Without any limit the quota is removed. NO_SPACE: kQuotasMax.
 # each: stamped; it is the default of the subdirectories (Q10). OVERFLOW: it has more than kQuotasMax entries. Ignored below format 14.
+
+struct SetPolicy {
+  # INVAL: a field is out of bounds. NO_SPACE: kPoliciesMax.
+  directory @0 :UInt64;
+  policy @1 :T.StoragePolicy;    # absent: it has none of its own any more
+  expected @2 :T.StoragePolicy;  # if given: CHANGED unless this one applies there now
+}
 
 struct SnapshotChange {
   directory @0 :UInt64;
@@ -315,6 +324,7 @@ struct Publish {
   appendsOnly @6 :Bool;      # every write went through O_APPEND, so a download may go on
   pins @7 :Bool;             # it is open under a quota: if it has no name, the sender pins it (Q6)
   tellsHoles @8 :Bool;       # otherwise each row keeps the holes of the one that it replaces. Below format 9 there are none
+  relocates @9 :Bool;        # the same bytes in other blocks: no time moves, and it is no write (J7). Ignored below format 15
 }
 
 struct Setxattr {
@@ -354,6 +364,7 @@ struct Clone {
   mtime @6 :T.Time;
   killSetId @7 :Bool;
   snapshot @8 :UInt64;       # `from` as that snapshot has it, whoever holds it now; 0: the present
+  anyPool @9 :Bool;          # `to` has no name, and takes blocks that its policy does not accept (J7). Otherwise they are X_DEV (J5)
 }
 
 struct Reap { inos @0 :List(UInt64); }
@@ -381,6 +392,7 @@ struct PutChains {
   chains @0 :List(T.Chain);  # new, or changed: each with an epoch above the one that stands
   replicas @1 :UInt8;        # the cluster's replica count from now on, and `chains` may be empty; 0: unchanged
   losesData @2 :Bool;        # older bytes may serve from now on, so all data versions change (V13). Ignored below format 13
+  useClasses @3 :Bool;       # from now on (J2), and `chains` may be empty. Ignored below format 15
 }
 
 struct BeginTerm { term @0 :UInt64; name @1 :UInt64; graceSec @2 :UInt32; }

@@ -158,14 +158,15 @@ interface Session {
   unpin @12 (inos :List(UInt64)) -> (err :T.Errno);
   # FORGET of inodes that stillUsed said were pinned.
 
-  allot @13 (inodes :UInt32, blocks :UInt32, forFile :UInt64, onChains :List(UInt32))
+  allot @13 (inodes :UInt32, blocks :UInt32, forFile :UInt64, onChains :List(UInt32), policy :T.StoragePolicy, small :Bool)
       -> (err :T.Errno, firstInode :UInt64, ranges :List(T.BlockRange), firstGrant :UInt64,
           blockBytes :UInt32);
   # Block ids for new blocks of a file under its placement policy, spread over chains with room.
   # NO_SPACE: none has any. firstInode: of as many numbers for inodes, each with a number for the grant of it, from firstGrant on.
   # blockBytes: of new files. onChains: the ids are wanted on these chains, for copies of their blocks (B7); older name servers ignore it.
-  statfs @14 (ino :UInt64) -> (err :T.Errno, stat :Statfs);
-  # ino: within the quotas that apply to it; 0: the whole cluster.
+  # policy: as a lease has named it; absent: the default. small: for the first blocks of files that may stay small (J3).
+  statfs @14 (ino :UInt64, policy :T.StoragePolicy) -> (err :T.Errno, stat :Statfs);
+  # ino: within the quotas and the policy that apply to it; 0: the whole cluster, as far as `policy` can use it.
   view @15 (known :UInt64, acceptsDelta :Bool) -> (err :T.Errno, view :T.View);
   # Answered when the view is newer than `known`; at once for 0.
   end @16 () -> (err :T.Errno);
@@ -318,6 +319,23 @@ interface Session {
   struct LimitEntry { limit @0 :C.LoadLimit; hasClients @1 :Bool; }
   struct OlderClient { machine @0 :Text; what @1 :Text; }
   setLoadLimit @49 (credentials :T.Credentials, limit :C.LoadLimit, forSec :UInt32) -> (err :T.Errno);
+
+  # Storage policies (J), as in fuse-client/vfs/policies.h. Older name servers know none of these calls.
+
+  nearestPolicy @50 (directory :UInt64) -> (err :T.Errno, policy :DirectoryPolicy);
+  policies @51 (directory :UInt64, credentials :T.Credentials, after :UInt64)
+      -> (err :T.Errno, policies :List(DirectoryPolicy), next :UInt64);
+  planPolicy @52 (set :C.SetPolicy) -> (err :T.Errno, policy :T.StoragePolicy, before :T.PolicyOutlook, after :T.PolicyOutlook);
+  setPolicy @53 (credentials :T.Credentials, set :C.SetPolicy) -> (err :T.Errno);
+}
+
+struct DirectoryPolicy {
+  directory @0 :UInt64;
+  path @1 :Data;
+  policy @2 :T.StoragePolicy;
+  misplacedBytes @3 :UInt64;
+  underReplicatedBytes @4 :UInt64;
+  isScanned @5 :Bool;
 }
 
 struct LoadReport {
@@ -393,6 +411,7 @@ struct DirectorySettings {
   unknownUpTo @2 :T.Time;  # if there are none: a directory created up to this time may have had some
   eachLimit @3 :T.Usage;   # the default quota of its subdirectories
   enforcedRule @4 :C.SetKeeping;  # absent: it has none
+  policy @5 :T.StoragePolicy;     # likewise
 }
 
 struct DirectoryUsage {
@@ -471,6 +490,7 @@ struct Statfs {
   bytesPast @6 :UInt64;  # at most so much of what is used gives way when room is needed
   quota @7 :UInt64;      # the nearest directory whose quota went into these figures; 0: none
   bytesInQuota @8 :UInt64;  # what the quotas leave once deleted files are closed
+  policy @9 :T.StoragePolicy;  # whose pools these figures describe; absent: the default
 }
 
 interface Callback {

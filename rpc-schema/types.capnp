@@ -108,6 +108,19 @@ struct DataVersion {
   rewrite @2 :UInt64;  # the count at the last change that was no append; 0: unknown
 }
 
+enum StorageClass { any @0; ssd @1; hdd @2; }
+
+# These two as in common/base/storage_policy.h.
+struct StoragePolicy { storageClass @0 :StorageClass; replicas @1 :UInt8; }
+struct PolicyOutlook {
+  replicas @0 :UInt8;
+  bytes @1 :UInt64;
+  bytesFree @2 :UInt64;
+  diskFailures @3 :UInt8;
+  hostFailures @4 :UInt8;
+  obstacle @5 :Text;
+}
+
 struct Attr {
   ino @0 :UInt64;
   kind @1 :Kind;
@@ -127,6 +140,7 @@ struct Attr {
   xattrs @15 :Bool;        # it has extended attributes; lists of access rights (ACLs) are such too
   mtimeSet @16 :Bool;      # a program chose the mtime, so it does not identify the last write
   quota @17 :UInt64;       # for the holder of its lease: the nearest directory with a quota, which may be itself (Q3); 0: none
+  policy @18 :StoragePolicy;  # likewise, the policy of a file's new blocks or a directory's entries (J4); absent: the default
 }
 
 struct Usage { bytes @0 :UInt64; inodes @1 :UInt64; }
@@ -203,6 +217,8 @@ struct Chain {
   replicas @2 :UInt8;    # wanted
   members @3 :List(Member);
   # Order: serving ones first, head first; then at most one syncing; then the others.
+  poolClass @4 :StorageClass;  # its pool (J2); both are ignored below format 15
+  poolReplicas @5 :UInt8;
 }
 
 enum Duty {
@@ -232,6 +248,7 @@ struct Node {
   dutyBytes @12 :UInt64; # what it held when its drain began
   maintainedUntil @13 :Int64;  # seconds since 1970: it is not replaced before
   machine @14 :Uuid;           # whose key it registered with last; set by the name server
+  storageClass @15 :StorageClass;  # any: not known. A registration sets it only then (J1). Ignored below format 15
 }
 
 struct View {

@@ -109,6 +109,7 @@ inline constexpr uint32_t kVersionRowsMax = 1u << 18;  // a larger file that is 
 
 // Quotas and snapshots.
 inline constexpr uint32_t kQuotasMax = 65536;
+inline constexpr uint32_t kPoliciesMax = kQuotasMax;  // a Kubernetes volume may have both
 inline constexpr uint64_t kQuotaLimitMax = INT64_MAX;
 // What one client reserves under one quota at most. It bounds the overshoot (Q5).
 inline constexpr uint64_t kReservedBytesMax = 128u << 20;

@@ -14,7 +14,7 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 14;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 15;  // nameserver/meta/upgrade.cc has what each is
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
@@ -55,6 +55,7 @@ enum class Feature : uint8_t {
   ENFORCED_RETENTION,
   DEFAULT_QUOTAS,
   EXPIRY_PACED_BY_DEPTH,
+  STORAGE_CLASSES,  // and policies
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -93,6 +94,8 @@ constexpr uint32_t firstFormatWith(Feature feature) {
     case Feature::DEFAULT_QUOTAS:
     case Feature::EXPIRY_PACED_BY_DEPTH:
       return 14;
+    case Feature::STORAGE_CLASSES:
+      return 15;
   }
   return UINT32_MAX;
 }

@@ -75,6 +75,7 @@ const NodeInfo* View::node(NodeId id) const {
 
 ChainInfo fromWire(schema::Chain::Reader r) {
   ChainInfo chain{ChainId(r.getId()), r.getEpoch(), r.getReplicas(), {}};
+  chain.pool = {r.getPoolClass(), r.getPoolReplicas()};
   for (auto m : r.getMembers()) {
     chain.members.push_back({NodeId(m.getNode()), m.getState(), m.getServedFrom()});
   }
@@ -85,6 +86,8 @@ void toWire(const ChainInfo& chain, schema::Chain::Builder b) {
   b.setId(static_cast<uint32_t>(chain.id.value));
   b.setEpoch(chain.epoch);
   b.setReplicas(chain.replicas);
+  b.setPoolClass(chain.pool.storageClass);
+  b.setPoolReplicas(chain.pool.replicas);
   auto members = b.initMembers(static_cast<uint32_t>(chain.members.size()));
   for (uint32_t i = 0; i < members.size(); ++i) {
     members[i].setNode(static_cast<uint32_t>(chain.members[i].node.value));
@@ -107,6 +110,7 @@ NodeInfo fromWire(schema::Node::Reader r) {
   node.zone = text(r.getZone());
   node.role = {r.getDuty(), r.getDutySince(), r.getDutyBytes(), r.getMaintainedUntil()};
   node.machine = fromWire(r.getMachine());
+  node.storageClass = r.getStorageClass();
   return node;
 }
 
@@ -123,6 +127,7 @@ void toWire(const NodeInfo& node, schema::Node::Builder b) {
   b.setHttp(node.http.c_str());
   b.setSince(node.since);
   b.setZone(node.zone.c_str());
+  b.setStorageClass(node.storageClass);
   b.setDuty(node.role.duty);
   b.setDutySince(node.role.sinceSec);
   b.setDutyBytes(node.role.bytes);

@@ -5,6 +5,7 @@
 // id, nodes too; both are walked in order of id.
 
 #include "common/base/identity.h"
+#include "common/base/storage_policy.h"
 
 #include <kj/map.h>
 #include <kj/vector.h>
@@ -40,6 +41,7 @@ struct ChainInfo {
   uint8_t replicas = 0;  // wanted
   std::vector<ChainMember>
       members;  // serving first, head first; then at most one syncing; then others
+  PoolId pool = {};
   bool operator==(const ChainInfo&) const = default;
 
   size_t servingCount() const;
@@ -76,7 +78,13 @@ struct NodeInfo {
   std::string zone = {};
   NodeRole role = {};
   MachineId machine = {};
+  StorageClass storageClass = StorageClass::ANY;  // ANY: not known
   bool operator==(const NodeInfo&) const = default;
+
+  bool isIn(StorageClass wanted) const {  // all are in ANY; one of unknown class counts as a hard disk
+    return wanted == StorageClass::ANY ||
+           (wanted == StorageClass::SSD) == (storageClass == StorageClass::SSD);
+  }
 };
 
 struct View {

@@ -269,6 +269,7 @@ class LoadLimits;
 class LoadThrottle;
 class Offsite;
 class Past;
+class Policies;
 class Quotas;
 class Snapshots;
 
@@ -429,6 +430,8 @@ class Vfs {
   virtual Quotas& quotas() { KJ_UNIMPLEMENTED("this file system has no quotas"); }
   // Calls above that would exceed one answer QUOTA. Hard links cannot cross its border: X_DEV from
   // link(), and from a rename() of anything that has some.
+  virtual Policies& policies() { KJ_UNIMPLEMENTED("this file system has no storage policies"); }
+  // link() and rename() between different ones are X_DEV, unless a directory with its own moves (J5).
   virtual Snapshots& snapshots() { KJ_UNIMPLEMENTED("this file system has no snapshots"); }
   virtual Offsite& offsite() { KJ_UNIMPLEMENTED("this file system has no mirrors"); }
   virtual LoadLimits& loadLimits() { KJ_UNIMPLEMENTED("this file system has no load limits"); }

@@ -56,6 +56,7 @@ struct AdminCommand {
   bool force = false;
   bool planOnly = false;
   uint8_t replicas = 0;
+  StorageClass storageClass = StorageClass::ANY;
 };
 
 struct AdminReply {
@@ -116,7 +117,11 @@ struct NodeStatus {
   StoreLatency latency;
   std::optional<StoreTraffic> traffic;
   StoreDiskState disk = {};
+  StorageClass storageClass = StorageClass::ANY;  // as recorded, or else as it reports
 };
+
+using Places = std::vector<std::pair<ChainId, uint32_t>>;
+enum class FileSize : uint8_t { LARGE, SMALL };  // J3
 
 enum class EpochScope : uint8_t {
   ALL_CHAINS,
@@ -160,13 +165,20 @@ class Cluster {
   virtual bool
   ready() = 0;  // the expected daemons are in, and there are chains: blocks can be handed out
   virtual kj::Promise<void> whenReady() = 0;
-  virtual Pool pool(PoolId id) = 0;
-  virtual Outcome<std::vector<std::pair<ChainId, uint32_t>>> place(PoolId pool,
-                                                                   uint32_t blocks) = 0;
+  virtual Outcome<Places> place(StoragePolicy policy, FileSize size, uint32_t blocks) = 0;
   // Chains for new blocks and how many on each: only chains that serve, with room on every serving
   // member; many chains rather than many blocks on one; at most kRowsPerAnswerMax. NO_SPACE: those
   // that serve are full. AGAIN: none serves at the moment; wait and ask again.
-  virtual Space space(PoolId pool) = 0;
+  virtual Space space(StoragePolicy policy) = 0;
+  virtual PolicyOutlook outlook(StoragePolicy policy) = 0;  // also of one that is not in use yet
+
+  virtual std::vector<StorageClass> separateClasses() = 0;
+  // The sets of stores that fill up independently: SSD and HDD if there are stores of both and some pool has a class; else ANY.
+  virtual Space classSpace(StorageClass storageClass) = 0;
+  // Of the stores of that class, at the cluster's replica count. ANY: space() of the default policy.
+  virtual bool isFull(StorageClass storageClass) = 0;
+  // A pool that is in use and has stores of that class takes no new block. ANY: some pool does not.
+
   virtual std::vector<HealthSentence> health() = 0;
   virtual std::vector<NodeStatus> nodes() = 0;
   virtual kj::Maybe<schema::NodeControl::Client> control(NodeId node) = 0;

@@ -22,6 +22,8 @@
 //      It also keeps the unused inode numbers of evicted restricted sessions (A22).
 //  14: may have load limits, enforced retention rules and default quotas for subdirectories, and paces expiry by depth (L8). A program
 //      that does not know of these would apply the log differently.
+//  15: records the classes of stores and the pools of chains, and may have storage policies. A program that does not know of these would
+//      give every chain the same replica count.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 
