@@ -57,6 +57,7 @@ DirectorySettings fromWire(schema::DirectorySettings::Reader from) {
   DirectorySettings settings{fromWire(from.getLimit()), schedulesOf(from.getSchedules()),
                              fromWire(from.getEachLimit())};
   if (from.hasEnforcedRule()) settings.enforcedRule = fromWire(from.getEnforcedRule());
+  if (from.hasPolicy()) settings.policy = fromWire(from.getPolicy());
   return settings;
 }
 
