@@ -47,11 +47,18 @@ SimCluster::~SimCluster() noexcept(false) {
 }
 
 void SimCluster::create() {
-  for (uint32_t i = 0; i < shape_.stores; ++i) {
-    world.machine(storeName(i)).disk.setCapacity(shape_.storeDiskBytes);
-  }
+  for (uint32_t i = 0; i < shape_.stores; ++i) sizeDisk(i);
   startAll();
   KJ_REQUIRE(waitHealthy(60'000), "the new cluster does not become healthy", trouble());
+}
+
+StorageClass SimCluster::classOf(uint32_t store) const {
+  return shape_.classes.empty() ? StorageClass::ANY : shape_.classes[store % shape_.classes.size()];
+}
+
+void SimCluster::sizeDisk(uint32_t store) {
+  bool ownSize = classOf(store) == StorageClass::SSD && shape_.ssdDiskBytes != 0;
+  machineOf(storeName(store)).disk.setCapacity(ownSize ? shape_.ssdDiskBytes : shape_.storeDiskBytes);
 }
 
 // --- processes ---
@@ -228,7 +235,8 @@ void SimCluster::startStore(uint32_t i) {
   s.process = newProcess(storeName(i), "/store");
   StorageOptions o;
   o.name = storeName(i);
-  o.host = storeName(i);
+  o.host = hostOf(i);
+  o.storageClass = classOf(i);
   o.listen = {storeName(i) + ":7401"};
   o.nameserver = {nameAddress(i % shape_.nameservers)};
   o.scrubSec = shape_.scrubSec;
@@ -319,7 +327,7 @@ void SimCluster::powerCutAll() {
 uint32_t SimCluster::addStore() {
   auto i = shape_.stores++;
   stores_.emplace_back();
-  world.machine(storeName(i)).disk.setCapacity(shape_.storeDiskBytes);
+  sizeDisk(i);
   startStore(i);
   return i;
 }
@@ -471,24 +479,38 @@ Task<Errno> SimCluster::giveUpDisk(std::string store) {
   co_return answer.getErr();
 }
 
-Task<Errno> SimCluster::order(uint32_t store, schema::Admin::Order what, uint64_t seconds,
-                              bool force) {
+Task<Errno> SimCluster::sendOrder(std::optional<uint32_t> store,
+                                  std::function<void(schema::Admin::OrderParams::Builder)> fill) {
   auto known = co_await askView();
   auto connection = co_await dialTo();
-  auto request = connection->bootstrap()
-                     .castAs<schema::NameDoor>()
-                     .adminRequest()
-                     .send()
-                     .getAdmin()
-                     .orderRequest();
+  auto door = connection->bootstrap().castAs<schema::NameDoor>();
+  auto request = door.adminRequest().send().getAdmin().orderRequest();
   for (auto& [id, node] : known.nodes) {
-    if (node.name == storeName(store)) request.setNode(static_cast<uint32_t>(id.value));
+    if (store && node.name == storeName(*store)) request.setNode(static_cast<uint32_t>(id.value));
   }
-  request.setOrder(what);
-  request.setSeconds(seconds);
-  request.setForce(force);
+  fill(request);
   auto answer = co_await request.send();
   co_return answer.getErr();
+}
+
+Task<Errno> SimCluster::order(uint32_t store, schema::Admin::Order what, uint64_t seconds,
+                              bool force) {
+  return sendOrder(store, [=](auto order) {
+    order.setOrder(what);
+    order.setSeconds(seconds);
+    order.setForce(force);
+  });
+}
+
+Task<Errno> SimCluster::setClass(uint32_t store, StorageClass storageClass) {
+  return sendOrder(store, [=](auto order) {
+    order.setOrder(schema::Admin::Order::SET_CLASS);
+    order.setStorageClass(storageClass);
+  });
+}
+
+Task<Errno> SimCluster::useClasses() {
+  return sendOrder({}, [](auto order) { order.setOrder(schema::Admin::Order::USE_CLASSES); });
 }
 
 Task<void> SimCluster::scrub(uint32_t store) {
@@ -556,6 +578,23 @@ bool SimCluster::waitHealthy(uint64_t ms) {
 
 std::vector<std::string> SimCluster::fsck() {
   return checkCluster(*this, lostWritesExpected_);
+}
+
+std::vector<PlacedBlock> SimCluster::blocksOf(InodeId file) {
+  auto& queries = member(leader().value())->queries();
+  auto chains = queries.view().chains;
+  auto rows = queries.rows(file, 0, UINT32_MAX, UINT32_MAX);
+  KJ_REQUIRE(rows.ok(), "no such file", file.value);
+  std::vector<PlacedBlock> blocks;
+  for (auto& row : *rows) {
+    PlacedBlock placed{row.index, row.block, chains.at(row.block.chain()).pool, {}};
+    for (uint32_t i = 0; i < stores(); ++i) {
+      if (storeRuns(i) && store(i).hasStore() && store(i).store().find(row.block) != nullptr)
+        placed.stores.push_back(i);
+    }
+    blocks.push_back(kj::mv(placed));
+  }
+  return blocks;
 }
 
 }  // namespace dfs

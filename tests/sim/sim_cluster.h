@@ -40,6 +40,16 @@ struct SimShape {
   bool directIo = false;
   KernelWaits kernelWaits = {};
   uint32_t readAheadPieceBytes = kReadBytesMax;
+  std::vector<StorageClass> classes = {};  // of each store in turn, repeated as needed; none: not known
+  uint32_t storesPerHost = 1;  // consecutive ones report the same host, but fail on their own
+  uint64_t ssdDiskBytes = 0;   // 0: storeDiskBytes
+};
+
+struct PlacedBlock {
+  uint64_t index = 0;  // in its file
+  BlockId block;
+  PoolId pool;                   // of its chain
+  std::vector<uint32_t> stores;  // the running ones that have it
 };
 
 struct SimClient {
@@ -111,6 +121,8 @@ class SimCluster {
   uint32_t clients() const { return shape_.clients; }
   const SimShape& shape() const { return shape_; }
   std::string storeName(uint32_t i) const { return "store" + std::to_string(i + 1); }
+  std::string hostOf(uint32_t store) const { return storeName(store - store % shape_.storesPerHost); }
+  StorageClass classOf(uint32_t store) const;  // as it reports it
   std::string clientName(uint32_t i) const { return "client" + std::to_string(i + 1); }
   std::vector<std::string> servers() const;
   void isolate(const std::string& machine);  // from everybody, both ways
@@ -133,9 +145,13 @@ class SimCluster {
   Task<Errno> giveUpDisk(std::string store);  // as `dfs give-up-disk`
   Task<Errno> order(uint32_t store, schema::Admin::Order what, uint64_t seconds = 0,
                     bool force = false);  // as `dfs node`
+  Task<Errno> setClass(uint32_t store, StorageClass storageClass);  // as `dfs node class`
+  Task<Errno> useClasses();                                         // as `dfs classes on`
   Task<void> scrub(uint32_t store);       // as `dfs scrub start`
   Task<kj::Own<Connection>> dialTo(std::string address = "names:7400");
   std::vector<std::string> fsck();  // cluster_check.h
+  std::vector<PlacedBlock> blocksOf(InodeId file);
+  // Its committed blocks, from the leader's metadata and the stores; no time passes. REQUIRES: a leader.
 
   std::string divergence();
   // Compares each member's store with what any had at the same index when this was called before. Empty: they are equal.
@@ -161,6 +177,9 @@ class SimCluster {
   void tend();
   std::string groupTrouble();
   Task<View> askView();
+  Task<Errno> sendOrder(std::optional<uint32_t> store,
+                        std::function<void(schema::Admin::OrderParams::Builder)> fill);
+  void sizeDisk(uint32_t store);
 
   SimShape shape_;
   bool endsExpected_ = false;
