@@ -126,11 +126,13 @@ interface Session {
     target @8 :Data;       # likewise, with `attr`
   }
   readlink @5 (ino :UInt64, unconfirmed :Bool) -> (err :T.Errno, target :Data);
-  rows @6 (ino :UInt64, first :UInt64, count :UInt32, unconfirmed :Bool)
+  rows @6 (ino :UInt64, first :UInt64, count :UInt32, unconfirmed :Bool, saved :Bool)
       -> (err :T.Errno, size :UInt64, rows :List(T.Row), dataVersion :T.DataVersion, view :UInt64,
-          keep :Keep);
+          keep :Keep, policy :T.StoragePolicy, blockBytes :UInt32, replicas :UInt8);
   # One answer holds all that a read without a lease needs (C9). Rows with first <= index <
   # first + count, at most kRowsPerAnswerMax. Recalls another session's `exclusive` first. keep.attr: size and rows.
+  # saved: nobody is recalled, and nothing may be kept. Only then the answer has the file's policy and blockBytes, and the number of
+  # replicas that the policy stands for. Older name servers ignore it.
 
   apply @7 (command :C.Command, forgot :List(UInt64), granted :List(Claim), own :Bool, wantsParent :Bool)
       -> (err :T.Errno, outcome :C.Outcome, attr :T.Attr, parent :T.Attr, grant :Grant,
@@ -145,9 +147,10 @@ interface Session {
   # index: of the moment, if this is not on the disk yet. own: as in lookup(), of the directory `parent`, by parentGrant.
   # wantsParent: a setattr has a `parent` too (D6). Older name servers ignore it.
 
-  acquire @8 (ino :UInt64) -> (err :T.Errno, grant :Grant, attr :T.Attr, rows :List(T.Row),
+  acquire @8 (ino :UInt64, relocates :Bool) -> (err :T.Errno, grant :Grant, attr :T.Attr, rows :List(T.Row),
                                rowsComplete :Bool, count :UInt64);
   # `exclusive` on a file. rows: the first ones. Acquiring what is held answers with the same grant.
+  # relocates: only for a Publish of that name (J7), so a mirror's seal is no obstacle. BUSY: the holder does not answer, and keeps its session.
   granted @9 (ino :UInt64, sequence :UInt64) -> (err :T.Errno);
   # Acknowledges a grant: no recall is sent before (G5).
   release @10 (leases :List(Release)) -> (err :T.Errno);

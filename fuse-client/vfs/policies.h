@@ -3,7 +3,8 @@
 //
 // Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
 // Whether the user may reach and read `directory` is the caller's to check. All calls: NOT_DIR,
-// STALE; NOT_SUP: the name servers are too old, or for a change the metadata format is.
+// STALE; NOT_SUP: the name servers are too old, or for a change the metadata format is. From such
+// name servers nearest(), list() and placement() report that the default applies everywhere.
 
 #include "common/base/storage_policy.h"
 #include "fuse-client/vfs/vfs.h"
@@ -22,6 +23,19 @@ struct DirectoryPolicy {
 struct PolicyPlan {
   StoragePolicy policy;  // that applies after the change
   PolicyOutlook before, after;
+};
+
+struct FilePlacement {
+  // Bytes are those that the file's blocks take, without holes and replicas.
+  StoragePolicy policy;  // that applies to the file
+  uint64_t bytes = 0;
+  uint64_t misplacedBytes = 0;        // in pools that the policy does not accept
+  uint64_t underReplicatedBytes = 0;  // of these, with fewer replicas than it asks for
+};
+
+struct ConversionStep {
+  uint64_t bytes = 0;            // of the misplaced ones, moved by this call
+  std::optional<uint64_t> next;  // the offset for the next call; null: the file is done
 };
 
 class Policies {
@@ -44,6 +58,22 @@ class Policies {
   // CHANGED: `expected` is given, and is not the policy that applies there now. RANGE: the hardware
   // cannot meet the policy, as plan() explains; never for a removal. PERM, BUSY: as of Quotas::set().
   // INVAL: not isValid(). NO_SPACE: kPoliciesMax.
+
+  // These two take a regular file, which need not be open: otherwise IS_DIR or INVAL.
+  virtual kj::Promise<Outcome<FilePlacement>> placement(InodeId file) = 0;
+  // As committed. It recalls nothing, so it does not wait for a mount that writes the file.
+  virtual kj::Promise<Outcome<ConversionStep>> convert(InodeId file, uint64_t offset,
+                                                       FileHandle keeper) = 0;
+  // Moves the next few misplaced blocks from that offset on (0 at first) to the policy's pools, and
+  // commits them (J7). Contents, times and mode stay, also in a mirror. It is for administrators,
+  // which the caller checks. After an error or a crash each block is the old or the new one, and
+  // the call may be repeated. Several files may be converted at once.
+  // keeper: an unnamed file, from Vfs::create() with an empty name, that serves nothing else. The
+  // replaced blocks are appended to it by reference, so they exist until it is released and
+  // forgotten. One serves any number of files. Release it after a metadata backup.
+  // BUSY: a mount that holds the file does not answer; it is not evicted. NO_SPACE: the policy's
+  // pools are full. AGAIN: no chain serves that has the old block, or that could take the new one.
+  // IO: a block is unreadable, or the session has ended, and with it the keeper.
 };
 
 }  // namespace dfs
