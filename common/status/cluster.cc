@@ -128,6 +128,7 @@ void fields(auto& io, Is<Settings> auto& s) {
   io.optional("effectiveReplicas", s.effectiveReplicas);
   io.optional("blockBytes", s.blockBytes);
   io.optional("names", s.names);
+  io.optional("usesClasses", s.usesClasses);
 }
 
 void fields(auto& io, Is<Issue> auto& s) {
@@ -248,6 +249,7 @@ void fields(auto& io, Is<Store> auto& s) {
   io("scrub", s.scrub);
   io("format", s.format);
   io("blocksToConvert", s.blocksToConvert);
+  io("class", s.storageClass);
 }
 
 void fields(auto& io, Is<Chains> auto& s) {
@@ -261,6 +263,32 @@ void fields(auto& io, Is<Space> auto& s) {
   io("bytes", s.bytes);
   io("bytesFree", s.bytesFree);
   io.optional("bytesReclaimable", s.bytesReclaimable);
+}
+
+void fields(auto& io, Is<ClassSpace> auto& s) {
+  io("class", s.name);
+  io("stores", s.stores);
+  io("hosts", s.hosts);
+  io("bytes", s.bytes);
+  io("bytesFree", s.bytesFree);
+  io("separate", s.separate);
+  io("full", s.full);
+}
+
+void fields(auto& io, Is<Policy> auto& s) {
+  io("path", s.path);
+  io("class", s.storageClass);
+  io("replicas", s.replicas);
+  io("misplacedBytes", s.misplacedBytes);
+  io("underReplicatedBytes", s.underReplicatedBytes);
+}
+
+void fields(auto& io, Is<Policies> auto& s) {
+  io("count", s.count);
+  io("misplacedBytes", s.misplacedBytes);
+  io("underReplicatedBytes", s.underReplicatedBytes);
+  io("scanned", s.scanned);
+  io("directories", s.directories);
 }
 
 void fields(auto& io, Is<Session> auto& s) {
@@ -367,6 +395,8 @@ void fields(auto& io, Is<Cluster> auto& s) {
   io.orEmpty("chains", s.chains);
   io.when(s.fromLeader(), "view", s.view);
   io.when(s.fromLeader(), "space", s.space);
+  io.when(!s.classes.empty(), "classes", s.classes);
+  io.optional("policies", s.policies);
   io.when(s.fromLeader(), "sessions", s.sessions);
   io.orEmpty("counts", s.counts);
   io.optional("past", s.history);

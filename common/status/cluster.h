@@ -34,6 +34,7 @@ struct Settings {
   std::optional<uint32_t> effectiveReplicas;
   std::optional<uint64_t> blockBytes;
   std::optional<OpenEnum<NameDurability>> names;
+  std::optional<bool> usesClasses = {};  // by `dfs classes on`, or from its start (J2)
 };
 
 struct Issue {
@@ -132,6 +133,7 @@ struct Store {
   Scrub scrub;
   uint32_t format = 0;  // of its disk; 0: not reported
   uint64_t blocksToConvert = 0;
+  std::optional<std::string> storageClass = {};  // "ssd" or "hdd"; none: not known
 };
 
 struct Chains {
@@ -141,6 +143,28 @@ struct Chains {
 struct Space {
   uint64_t bytes = 0, bytesFree = 0;              // for file data
   std::optional<uint64_t> bytesReclaimable = {};  // used, but history would give them up
+};
+
+struct ClassSpace {
+  // The stores of one class. Those of unknown class count as hard disks.
+  std::string name;  // "ssd" or "hdd"
+  uint64_t stores = 0, hosts = 0;
+  uint64_t bytes = 0, bytesFree = 0;  // for file data, at the cluster's replica count
+  bool separate = false;              // it fills up independently of the other class (J8)
+  bool full = false;                  // only then: one of its pools takes no new block
+};
+
+struct Policy {
+  std::string path, storageClass;  // "auto", "ssd" or "hdd"
+  uint32_t replicas = 0;           // 0: the cluster's count
+  uint64_t misplacedBytes = 0, underReplicatedBytes = 0;
+};
+
+struct Policies {
+  uint64_t count = 0;
+  uint64_t misplacedBytes = 0, underReplicatedBytes = 0;  // of all files (J6)
+  bool scanned = false;                                   // otherwise these may be too low
+  std::vector<Policy> directories;                        // some: the most misplaced first
 };
 
 struct Session {
@@ -234,6 +258,8 @@ struct Cluster {
   std::optional<Chains> chains;
   uint64_t view = 0;
   Space space;
+  std::vector<ClassSpace> classes;   // those that have stores, SSDs first
+  std::optional<Policies> policies;  // none: there is none, and nothing is misplaced
   std::vector<Session> sessions;
   std::optional<Counts> counts;
   std::optional<History> history;

@@ -4,11 +4,13 @@
 #include "common/program/metrics.h"
 #include "common/text/name_text.h"
 #include "nameserver/admin/admin.h"
+#include "nameserver/admin/class_status.h"
 #include "nameserver/admin/damage_status.h"
 #include "nameserver/admin/store_list.h"
 #include "nameserver/admin/usage_metrics.h"
 #include "nameserver/cluster/pool.h"
 #include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/policy_records.h"
 
 #include <algorithm>
 
@@ -27,7 +29,7 @@ status::Chains countChains(const View& view, Queries& queries) {
     auto serving = chain.servingCount();
     if (serving == 0) {
       counts.waiting += 1;
-    } else if (serving < std::max(chain.replicas, wanted)) {
+    } else if (serving < chain.replicas || (chain.pool.replicas == 0 && serving < wanted)) {
       counts.degraded += 1;
     } else {
       counts.full += 1;
@@ -58,11 +60,13 @@ void latencyMetrics(MetricsWriter& out, Cluster& cluster) {
 status::Settings describeSettings(const View& view, Queries& queries) {
   using status::NameDurability;
   KJ_IF_MAYBE(info, queries.cluster()) {
+    auto store = queries.store();
     return {.uuid = info->uuid,
             .replicas = info->replicas,
             .effectiveReplicas = Pool(view, info->replicas).replicas(),
             .blockBytes = info->blockBytes,
-            .names = info->delaysNames ? NameDurability::DELAYED : NameDurability::DURABLE};
+            .names = info->delaysNames ? NameDurability::DELAYED : NameDurability::DURABLE,
+            .usesClasses = meta::usesClasses(store)};
   }
   return {};
 }
@@ -307,7 +311,7 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
   auto group = options_.group();
   auto counts = queries_.counts();
   auto [bad, lost] = badBlocks(cluster_);
-  auto space = cluster_.space(kDefaultPool);
+  auto space = cluster_.space(StoragePolicy());
   auto offsite = sessions_.offsiteSummary();
   return {.version = versionText(),
           .settings = describeSettings(view, queries_),
@@ -321,6 +325,7 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
           .space = {.bytes = space.bytes,
                     .bytesFree = space.bytesFree,
                     .bytesReclaimable = sessions_.bytesReclaimable()},
+          .classes = describeClasses(cluster_, space),
           .sessions = describeSessions(sessions_),
           .counts = status::Counts{.inodes = counts.inodes,
                                    .orphans = counts.orphans,
@@ -344,7 +349,7 @@ std::string Admin::metrics() {
   addGroupMetrics(options_.group(), out);
   auto counts = queries_.counts();
   auto chains = countChains(cluster_.view(), queries_);
-  auto space = cluster_.space(kDefaultPool);
+  auto space = cluster_.space(StoragePolicy());
   auto c = sessions_.counters();
   auto gauge = [&out](const char* name, const char* help, uint64_t value) {
     out.gauge(name, help, static_cast<double>(value));
@@ -417,6 +422,7 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_backup_bytes", "Size of the last backup that this server wrote",
         backup.bytes);
   upkeepMetrics(out, backup, blocks_.scanner.counters());
+  addClassMetrics(describeClasses(cluster_, space), out);
   latencyMetrics(out, cluster_);
   offsiteMetrics(out, sessions_.offsiteSummary());
   addQuotaMetrics(sessions_, out);

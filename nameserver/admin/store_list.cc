@@ -98,7 +98,10 @@ status::Store describeStore(const NodeInfo& node, const NodeStatus& heard,
           .moving = describeMigration(node, heard.moving),
           .scrub = describeScrub(heard.scrub),
           .format = heard.disk.format,
-          .blocksToConvert = heard.disk.blocksToConvert};
+          .blocksToConvert = heard.disk.blocksToConvert,
+          .storageClass = heard.storageClass == StorageClass::ANY
+                              ? std::nullopt
+                              : std::optional<std::string>(className(heard.storageClass))};
 }
 
 }  // namespace
