@@ -41,6 +41,7 @@ struct Options {
   std::string host;
   bool hostIsDefault = false;
   std::string zone;
+  std::string storageClass;
   uint64_t scrubDays = 14;
   uint64_t repairShare = dfs::StorageOptions().repairPercent;
   dfs::LogOptions log;
@@ -64,6 +65,8 @@ kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
   settings.text(o.host, "host", "HOST",
                 "Failure domain: replicas go to different hosts if possible (the host name)");
   settings.text(o.zone, "zone", "ZONE", "Failure domain above the host, such as a rack or a room");
+  settings.text(o.storageClass, "class", "CLASS",
+                "ssd or hdd, for a new store (detected); later use `dfs node class`");
   settings.number(o.repairShare, "repair-share", "PERCENT",
                   "Share of time for resyncing and scrubbing while clients are active");
   settings.number(o.scrubDays, "scrub-days", "N",
@@ -80,6 +83,10 @@ kj::Maybe<int> readSettings(Options& o, int argc, char** argv) {
   }
   if (o.repairShare == 0 || o.repairShare > 100 || o.scrubDays > 3650) {
     std::cerr << "dfs-storaged: --repair-share takes 1 to 100, --scrub-days 0 to 3650\n";
+    return dfs::kExitUsage;
+  }
+  if (!o.storageClass.empty() && !dfs::parseClass(o.storageClass)) {
+    std::cerr << "dfs-storaged: --class takes ssd or hdd, or auto to detect it\n";
     return dfs::kExitUsage;
   }
   for (auto& address : o.advertise) {
@@ -171,6 +178,7 @@ int serve(Options& o) {
   options.scrubSec = o.scrubDays * 86'400;
   options.repairPercent = static_cast<uint32_t>(o.repairShare);
   options.zone = o.zone;
+  options.storageClass = dfs::parseClass(o.storageClass).value_or(dfs::StorageClass::ANY);
   options.localSocket = !o.noLocalSocket;
   options.diskId = dfs::diskIdOf(o.data);
   dfs::AddressFollower follower(o.data);

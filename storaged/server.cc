@@ -84,6 +84,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   Task<void> watchDisk();
   Task<void> stop();
   bool nothingOpen();
+  void warnOfOtherClass();
   void fail(kj::Exception e);
   void taskFailed(kj::Exception&& e) override { fail(kj::mv(e)); }
   void report(schema::Registration::Report::Builder b);
@@ -98,6 +99,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   StoreIdentity identity;
   StoreStart started;
   std::string broken;
+  bool hasWarnedOfClass = false;
   std::vector<uint32_t> diskProbesUs;  // of watchDisk(), oldest first
   std::optional<uint64_t> diskProbedMs;  // when the unanswered one began
   kj::PromiseFulfillerPair<void> failed = kj::newPromiseAndFulfiller<void>();
@@ -139,6 +141,21 @@ void StorageServer::Impl::fail(kj::Exception e) {
   if (failed.fulfiller->isWaiting()) failed.fulfiller->reject(kj::mv(e));
 }
 
+void StorageServer::Impl::warnOfOtherClass() {
+  auto configured = options.storageClass;
+  if (hasWarnedOfClass || options.isClassDetected || configured == StorageClass::ANY) return;
+  auto* self = keeper.view().node(keeper.self());
+  if (self == nullptr || self->storageClass == StorageClass::ANY) return;
+  if (self->storageClass == configured) return;
+  hasWarnedOfClass = true;
+  auto recorded = className(self->storageClass);
+  auto command = kj::str("dfs node class ", options.name, " ", className(configured));
+  KJ_LOG(WARNING,
+         "the setting `class` is ignored, because the cluster has recorded another for this store. "
+         "Change the setting, or run the command",
+         recorded, command);
+}
+
 Task<void> StorageServer::Impl::start() {
   KJ_REQUIRE(!options.listen.empty(), "a storage daemon needs an address to listen on");
   KJ_REQUIRE(!options.nameserver.empty(), "a storage daemon needs a name server's address");
@@ -163,6 +180,7 @@ Task<void> StorageServer::Impl::start() {
   keeper.onInstall([this]() {
     if (keeper.isFormatFinal()) store->finalizeFormat();
     if (supports(keeper.view().format, Feature::STORE_TREE_INDEX)) store->convertFormat();
+    warnOfOtherClass();
   });
   peers = kj::heap<Peers>(env, keeper);
   client = kj::heap<ReplicaClient>(env, keeper, *peers, *store);
@@ -200,6 +218,7 @@ Task<void> StorageServer::Impl::start() {
   a.name = options.name;
   a.host = options.host;
   a.zone = options.zone;
+  a.storageClass = options.storageClass;
   a.report = [this](schema::Registration::Report::Builder b) { report(b); };
   a.http = options.http;
   a.nameservers = options.nameserver;

@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: main(), or a test. Dropping it is kill -9: nothing is flushed.
 
 #include "common/base/env.h"
+#include "common/base/storage_policy.h"
 #include "storaged/block/block_store.h"
 
 #include <kj/function.h>
@@ -30,6 +31,8 @@ struct StorageOptions {
   std::function<std::vector<std::string>()> currentAddresses = {};  // of `advertise` (N11)
   std::function<uint64_t()> interfaceBytes = []() { return 0; };    // of this machine, so far (H4)
   bool localSocket = true;  // beside each TCP listener (A21)
+  StorageClass storageClass = StorageClass::ANY;  // counts at the first registration only (J1)
+  bool isClassDetected = false;                   // otherwise a view with another is logged
 };
 
 struct StoreSeam {

@@ -165,6 +165,7 @@ Task<bool> Heartbeat::registerAnew() {
   toWire(announcement_.identity.store, node.initUuid());
   node.setHost(announcement_.host);
   node.setZone(announcement_.zone);
+  node.setStorageClass(announcement_.storageClass);
   node.setName(announcement_.name);
   node.setHttp(announcement_.http);
   node.setIncarnation(announcement_.start.incarnation);

@@ -34,6 +34,7 @@ struct Announcement {
   std::string name;
   std::string host;
   std::string zone;
+  StorageClass storageClass = StorageClass::ANY;
   std::string http;
   std::vector<std::string> addresses;  // best first
   std::function<std::vector<std::string>()> currentAddresses;  // none: they never change

@@ -61,6 +61,7 @@ say() { echo "$(date +%T) $*"; }
 skip_part() { echo "SKIPPED: $*"; } # REASON: tests/run.sh counts these lines
 skip() { skip_part "$@"; exit 77; }
 up() { # [--open] OPTION...: `dfs dev up`. --open, --closed and --nameservers override the profile
+  # Three hybrid machines: up --stores 6 --classes ssd,hdd --hosts a,a,b,b,c,c
   local options=() mounts=0 size='' n
   [ -e "$ROOT/c/cluster.json" ] || size=$GROUP_SIZE
   while [ $# -gt 0 ]; do
@@ -77,6 +78,12 @@ up() { # [--open] OPTION...: `dfs dev up`. --open, --closed and --nameservers ov
   for n in $(seq "$mounts"); do mount_in_container "$ROOT/c/mount$n"; done
   [ -z "$CLOSED" ] || [ -s "$ROOT/phrase" ] || ask security phrase > "$ROOT/phrase"
   [ -z "${DFS_WATCHED:-}" ] || look_on
+}
+small_disk() { # STORE SIZE, before `up`: that store gets a file system of its own, as in `small_disk store1 400M`
+  truncate -s "$2" "$ROOT/$1.image"
+  mkfs.ext4 -q -m 0 "$ROOT/$1.image"
+  mkdir -p "$ROOT/c/$1"
+  mount -o loop "$ROOT/$1.image" "$ROOT/c/$1"
 }
 mount_in_container() { # DIRECTORY: dfs-mount gets its own PID namespace and /proc, so it cannot see the threads that call it
   mkdir -p "$1"

@@ -107,6 +107,13 @@ void allowNewStore(const nlohmann::json& member, const std::string& id) {
   std::ofstream(data + "/" + kNewStoreWord) << "";
 }
 
+nlohmann::json settingsOfStore(const DevShape& shape, size_t index) {
+  auto settings = nlohmann::json::object();
+  if (!shape.classes.empty()) settings["class"] = shape.classes[index % shape.classes.size()];
+  if (!shape.hosts.empty()) settings["host"] = shape.hosts[index % shape.hosts.size()];
+  return settings;
+}
+
 void checkShape(const DevShape& shape) {
   if (shape.stores < 1 || shape.stores > kStoresMax) {
     failCommand(kExitUsage, "--stores must be from 1 to " + std::to_string(kStoresMax) + ", not " +
@@ -173,8 +180,11 @@ void DevCluster::make(const DevShape& shape) {
   if (getenv(kKeysVariable) != nullptr) cluster_["keys"] = keyDirectoryInUse();
   useKeyDirectory(keyDirectory());
   cluster_["nameservers"].push_back(newDaemon("name1"));
-  for (uint32_t i = 1; i <= shape.stores; ++i)
-    cluster_["stores"].push_back(newDaemon("store" + std::to_string(i)));
+  for (uint32_t i = 0; i < shape.stores; ++i) {
+    auto store = newDaemon("store" + std::to_string(i + 1));
+    store.update(settingsOfStore(shape, i));
+    cluster_["stores"].push_back(kj::mv(store));
+  }
   for (uint32_t i = 1; i <= shape.mounts; ++i) {
     auto id = "mount" + std::to_string(i);
     cluster_["mounts"].push_back({{"id", id}, {"pid", 0}, {"born", 0}, {"path", root_ + "/" + id}});
@@ -189,6 +199,18 @@ DevCluster::Json DevCluster::newDaemon(const std::string& id) {
           {"address", freeAddress()},
           {"http", freeAddress()},
           {"data", root_ + "/" + id}};
+}
+
+void DevCluster::requireSameStores(const DevShape& shape) const {
+  auto& stores = cluster_["stores"];
+  for (size_t i = 0; i < stores.size(); ++i) {
+    auto asked = stores[i];
+    asked.update(settingsOfStore(shape, i));
+    if (asked == stores[i]) continue;
+    failCommand(kExitUsage,
+                "this cluster was created with other --classes or --hosts; omit them. `dfs node "
+                "class` changes a store's class");
+  }
 }
 
 void DevCluster::addNameServers(uint32_t count) {
@@ -271,6 +293,7 @@ void DevCluster::up(const DevShape& shape, bool shapeGiven) {
         "numbers out",
         cluster_["stores"].size(), cluster_["mounts"].size());
   }
+  requireSameStores(shape);
   addNameServers(shape.nameservers);
   fs::create_directories(root_ + "/log");
   fs::create_directories(run_);
@@ -360,6 +383,9 @@ void DevCluster::launchStore(Json& m) {
   if (interrupted_) emptyOut(m["data"]);
   auto argv = storeArgv(m["id"], m["data"], nameServerAddresses());
   addListeners(argv, m);
+  for (std::string setting : {"class", "host"}) {
+    if (m.contains(setting)) argv.insert(argv.end(), {"--" + setting, m[setting]});
+  }
   run(m, kj::mv(argv));
 }
 

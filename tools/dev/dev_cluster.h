@@ -7,7 +7,7 @@
 //    "stores":[{...}], "mounts":[{"id":"mount1","pid":..,"born":..,"path":DIR}]}
 // "closed":true marks a cluster that was created secure; its daemons get TCP addresses only. "keys" is the key directory, if it is not
 // DIR/keys.
-// A name server has "joining":true until the group has admitted it.
+// A store has "class" and "host" if they were given. A name server has "joining":true until the group has admitted it.
 // A pid of 0: it does not run. Addresses stay over restarts, unless something else has taken the port.
 //
 // Thread: main's, blocking. One command at a time for one DIR: a lock on DIR/lock.
@@ -30,6 +30,7 @@ struct DevShape {
   uint32_t mounts = 1;
   uint32_t replicas = 2;
   bool closed = false;
+  std::vector<std::string> classes, hosts;  // for each store in turn, repeated as needed
 };
 
 class DevCluster {
@@ -55,6 +56,7 @@ class DevCluster {
 
   void make(const DevShape& shape);
   Json newDaemon(const std::string& id);
+  void requireSameStores(const DevShape& shape) const;
   void addNameServers(uint32_t count);
   void joinNameServers();
   status::Cluster leaderStatus() const;

@@ -72,6 +72,15 @@ void addDev(Tool& tool) {
           ->capture_default_str();
   auto copies = up->add_option("--replicas", arguments->shape.replicas,
                                "Replicas of each block (default 2, or 1 with one store)");
+  up->add_option("--classes", arguments->shape.classes,
+                 "Class of each store in turn, repeated as needed, like ssd,hdd (detected)")
+      ->delimiter(',')
+      ->type_name("LIST")
+      ->check(CLI::IsMember({"ssd", "hdd"}).description(""));
+  up->add_option("--hosts", arguments->shape.hosts,
+                 "Pretended host of each store in turn, like a,a,b,b (this machine)")
+      ->delimiter(',')
+      ->type_name("LIST");
   up->add_flag("--closed", arguments->shape.closed,
                "Create a secure cluster, with its keys in $DFS_KEYS or DIR/keys");
   tool.setAction(up, [arguments, stores, mounts, copies]() {
