@@ -32,7 +32,7 @@ interface NameServer {
              version :UInt32, heard :T.Moment, remembers :UInt64, cluster :T.Uuid, names :Names,
              ownsDirectories :Bool, followsLeader :Bool, isCommand :Bool, reservesQuota :Bool,
              chargesHoles :Bool, programVersion :Text, recoveries :UInt32, predictsRestrictions :Bool,
-             obeysLimits :Bool)
+             obeysLimits :Bool, knowsPolicies :Bool)
       -> (err :T.Errno, attach :UInt64, session :Session, leaseMs :UInt32, claimsWanted :Bool,
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
@@ -61,6 +61,7 @@ interface NameServer {
   # predictsRestrictions: its predictions follow `restrictions` (A22). Otherwise a restricted client gets no takesOrdered.
   # restrictions: of the caller's machine, empty if it has none; absent: the caller has no key.
   # obeysLimits: it keeps within `shares`, which are as in Session.renew.
+  # knowsPolicies: it predicts no rename between different storage policies. Otherwise it gets no lease on a directory under one (J4).
 
   died @1 (session :UInt64) -> (err :T.Errno);
   # The process that had this session is no more, as its host has seen: the session ends now, as one that was silent for too long, and
@@ -168,6 +169,7 @@ interface Session {
   # NO_SPACE: none has any. firstInode: of as many numbers for inodes, each with a number for the grant of it, from firstGrant on.
   # blockBytes: of new files. onChains: the ids are wanted on these chains, for copies of their blocks (B7); older name servers ignore it.
   # policy: as a lease has named it; absent: the default. small: for the first blocks of files that may stay small (J3).
+  # INVAL: no directory or open file has that policy. PERM: none in the subtree of a restricted machine has.
   statfs @14 (ino :UInt64, policy :T.StoragePolicy) -> (err :T.Errno, stat :Statfs);
   # ino: within the quotas and the policy that apply to it; 0: the whole cluster, as far as `policy` can use it.
   view @15 (known :UInt64, acceptsDelta :Bool) -> (err :T.Errno, view :T.View);

@@ -200,6 +200,7 @@ Task<bool> Session::attachOnce() {
   request.setChargesHoles(true);
   request.setPredictsRestrictions(true);
   request.setObeysLimits(true);
+  request.setKnowsPolicies(true);
   request.setRecoveries(recoveries_);
   if (!options_.programVersion.empty()) request.setProgramVersion(options_.programVersion.c_str());
   // For people; of a long path its end says more.

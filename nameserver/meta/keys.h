@@ -83,8 +83,9 @@ enum class MetaKey : uint64_t {
   ENFORCED_RULE = 30,  // followed by a directory
   HISTORY_GAP = 31,    // followed by a directory, or by 0 for their counter
   USES_CLASSES = 32,
-  POLICY = 33,        // followed by a directory
-  POLICY_COUNT = 34,  // followed by a class and a replica count
+  POLICY = 33,         // followed by a directory, or by 0 for their number
+  POLICY_COUNT = 34,   // followed by a class and a replica count
+  ORPHAN_POLICY = 35,  // followed by a file without a name
 };
 enum class UsageKey : uint64_t {
   SCAN = 1,           // -> the first inode that is not counted yet

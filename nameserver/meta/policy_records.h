@@ -3,9 +3,12 @@
 // PERSISTED: see README.md.
 //
 // Thread: the loop's. Functions of the store alone; results are copies.
+// Invariants:
+//   1. Only a directory that has a name, or the root, has a policy of its own.
+//   2. A file without a name keeps the policy that it had, and that stays in use until the file is reaped.
 
 #include "common/base/storage_policy.h"
-#include "nameserver/meta/store.h"
+#include "nameserver/meta/ancestors.h"
 
 namespace dfs::meta {
 
@@ -13,7 +16,54 @@ inline bool usesClasses(Store& store) {
   return store.has(Table::META, key(MetaKey::USES_CLASSES));
 }
 
+inline uint64_t policyCount(Store& store) {  // of directories with their own
+  return store.number(Table::META, key(MetaKey::POLICY, 0));
+}
+inline bool hasHadPolicies(Store& store) {  // otherwise the default accepts every chain
+  return store.has(Table::META, key(MetaKey::POLICY, 0));
+}
+
 std::vector<StoragePolicy> policiesInUse(Store& store);
 // Each value once, in ascending order. A command that changes the result moves the view.
+bool isInUse(Store& store, StoragePolicy policy);  // one of these
+
+std::optional<StoragePolicy> ownPolicy(Store& store, InodeId directory);
+std::vector<InodeId> directoriesWithPolicies(Store& store, InodeId after, size_t max);  // in order
+
+struct NearestPolicy {
+  InodeId directory;  // that has it; 0: none has, and the default applies
+  StoragePolicy policy;
+};
+using PolicyCache = Inherited<NearestPolicy>;  // valid until a directory moves or a policy changes
+NearestPolicy nearestPolicy(Store& store, InodeId directory, PolicyCache* cache = nullptr);
+
+StoragePolicy policyOf(Store& store, InodeId ino, PolicyCache* cache = nullptr);
+// Of a directory's entries, or of a file's new blocks: the strongest among policiesOfNames().
+std::vector<StoragePolicy> policiesOfNames(Store& store, InodeId ino, PolicyCache* cache = nullptr);
+// One for each of the first kNamesFollowedMax directories in which it has a name.
+InodeId nextDirectoryOf(Store& store, InodeId ino, InodeId after);  // of all these; 0: no further one
+
+uint8_t replicasOf(Store& store, StoragePolicy policy);  // that it asks for now; never 0
+StoragePolicy strongestOf(Store& store, const std::vector<StoragePolicy>& policies);
+// The one with most replicas; then one that names their number; then SSDs, hard disks, auto. Of none: the default.
+
+Errno setOwnPolicy(Store& store, InodeId directory, std::optional<StoragePolicy> policy);
+// NO_SPACE: kPoliciesMax.
+
+struct OrphanPolicy {
+  InodeId directory;  // where it was created or lost its last name
+  StoragePolicy policy;
+};
+std::optional<OrphanPolicy> orphanPolicy(Store& store, InodeId ino);
+// None: it has a name, or no directory had a policy at that time, or it was removed under the default.
+void noteOrphanPolicy(Store& store, const Inode& orphan, InodeId directory);
+// It has lost its last name there, or was created there without one. A directory's own policy ends.
+void eraseOrphanPolicy(Store& store, InodeId ino);
+
+struct CheckedPolicyRecord {
+  bool isValid = true;
+  uint64_t balance = 0;  // over all records, these add up to 0
+};
+CheckedPolicyRecord checkPolicyRecord(Store& store, Bytes k);  // any key of META
 
 }  // namespace dfs::meta

@@ -95,14 +95,23 @@ class FakeCluster final : public dfs::Cluster {
   std::string unsettledBecause(uint64_t) override { return "store1"; }
   bool ready() override { return true; }
   kj::Promise<void> whenReady() override { return kj::READY_NOW; }
-  Pool pool(PoolId) override { return {view_, 0}; }
-  Outcome<std::vector<std::pair<ChainId, uint32_t>>> place(PoolId, uint32_t) override {
+  Outcome<Places> place(StoragePolicy policy, FileSize size, uint32_t blocks) override {
+    placed.emplace_back(policy, size);
+    for (auto& [id, chain] : view().chains) {
+      if (hasRoom && policy.accepts(chain.pool)) return Places{{id, blocks}};
+    }
     return Errno::NO_SPACE;
   }
-  Space space(PoolId) override {
+  Space space(StoragePolicy policy) override {
     ++spaceQueries;
-    return {1000, 900, true};
+    return {1000, 900U / std::max<unsigned>(policy.replicas, 1), true};
   }
+  PolicyOutlook outlook(StoragePolicy policy) override {
+    return {.replicas = policy.replicas, .obstacle = obstacle};
+  }
+  std::vector<StorageClass> separateClasses() override { return {StorageClass::ANY}; }
+  Space classSpace(StorageClass) override { return space({}); }
+  bool isFull(StorageClass) override { return !hasRoom; }
   std::vector<HealthSentence> health() override { return {}; }
   std::vector<NodeStatus> nodes() override { return {}; }
   kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
@@ -117,6 +126,9 @@ class FakeCluster final : public dfs::Cluster {
   kj::Own<Gate> witnesses = kj::heap<Gate>();
   bool paused = false;
   size_t spaceQueries = 0;
+  bool hasRoom = false;
+  std::string obstacle;
+  std::vector<std::pair<StoragePolicy, FileSize>> placed;
 
  private:
   Queries& queries_;
