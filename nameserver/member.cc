@@ -244,6 +244,11 @@ Task<void> Member::makeCluster() {
         [](schema::Command::Do::Builder what) { what.setRaiseFormat(kNameStoreFormat); });
     err = co_await kj::mv(raised);
   }
+  if (err == Errno::OK && options_.newestFormat) {
+    auto classes = proposeOwn(
+        [](schema::Command::Do::Builder what) { what.initPutChains().setUseClasses(true); });
+    err = co_await kj::mv(classes);
+  }
   KJ_REQUIRE(err == Errno::OK, "the cluster cannot be made", nameOf(err));
   KJ_LOG(INFO, "a cluster was created", toString(uuid));
 }

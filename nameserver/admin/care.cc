@@ -51,7 +51,8 @@ Task<void> Admin::giveUpDisk(
 Task<void> Admin::order(Ctx<schema::Admin::OrderParams, schema::Admin::OrderResults> context) {
   auto params = context.getParams();
   AdminCommand command{NodeId(params.getNode()), params.getOrder(),    params.getSeconds(),
-                       params.getForce(),        params.getPlanOnly(), params.getReplicas()};
+                       params.getForce(),        params.getPlanOnly(), params.getReplicas(),
+                       params.getStorageClass()};
   auto answer = co_await cluster_.execute(command);
   context.getResults().setErr(answer.err);
   context.getResults().setText(answer.text);

@@ -1,10 +1,12 @@
 #include "nameserver/cluster/admin_plan.h"
 
+#include "common/cluster/versions.h"
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "nameserver/cluster/capacity.h"
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/chain_rules.h"
+#include "nameserver/cluster/class_assignment.h"
 #include "nameserver/cluster/progress.h"
 
 #include <algorithm>
@@ -15,6 +17,11 @@ namespace {
 using Order = schema::Admin::Order;
 
 constexpr uint64_t kMaintenanceSecMax = uint64_t(30) * 86'400;
+
+std::string movementText(uint64_t bytes) {
+  if (bytes == 0) return "no data moves";
+  return "up to " + sizeText(static_cast<double>(bytes)) + " will move in the background";
+}
 
 struct AdminPlanner {
   const AdminCommand& command;
@@ -121,6 +128,25 @@ struct AdminPlanner {
     return granted(text, kj::mv(chains), last != 0);
   }
 
+  AdminPlan setClass() {
+    auto wanted = command.storageClass;
+    if (wanted != StorageClass::SSD && wanted != StorageClass::HDD)
+      return {{Errno::INVAL, "the class of a store is ssd or hdd"}};
+    auto name = std::string(className(wanted));
+    if (node.storageClass == wanted) return unchanged(" has class " + name + " already");
+    node.storageClass = wanted;
+    if (node.role.duty == Duty::NORMAL && separateClasses(view).size() > 1)
+      node.role = {Duty::FILLING, nowSec, 0, node.role.maintainedUntilSec};
+    auto then = view;
+    then.nodes[node.id] = node;
+    auto bytes = assignClasses(then, stores, Pools(then, pools.settings())).bytesToMove;
+    for (auto [id, held] : stores.at(node.id).held) {
+      auto chain = view.chain(id);
+      if (chain != nullptr && !node.isIn(chain->pool.storageClass)) bytes += held;
+    }
+    return granted(node.name + " gets class " + name + "; " + movementText(bytes));
+  }
+
   AdminPlan giveUpDisk() {
     auto chains = chainsWaitingFor(view, node.id);
     if (!stores.at(node.id).gone || chains.empty())
@@ -138,7 +164,10 @@ std::string shortageFor(uint8_t replicas, uint64_t dataBytes, const View& view, 
     auto store = registry.find(id);
     if (summary.gone || store == nullptr || view.nodes.at(id).role.duty == Duty::DRAINING) continue;
     auto& space = emptied[id] = store->space;
-    space.free += summary.heldBytes();
+    for (auto [chain, bytes] : summary.held) {
+      if (view.chain(chain) == nullptr || view.chain(chain)->pool.replicas == 0)
+        space.free += bytes;
+    }
   }
   auto count = std::to_string(replicas);
   if (emptied.size() < replicas) {
@@ -165,10 +194,7 @@ AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const 
   if (wanted == current) return granted("the replica count stays " + std::to_string(wanted));
   uint64_t dataBytes = 0;
   for (auto& [id, chain] : view.chains) {
-    if (!pool.owns(id)) continue;
-    uint64_t most = 0;
-    for (auto& m : chain.members) most = std::max(most, stores.at(m.node).heldOf(id));
-    dataBytes += most;
+    if (chain.pool.replicas == 0) dataBytes += bytesOf(chain, stores);
   }
   auto text = "the replica count goes from " + std::to_string(current) + " to " +
               std::to_string(wanted) + "; " +
@@ -188,6 +214,24 @@ AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const 
                  (shortage.empty() ? "`dfs status` shows the progress" : shortage));
 }
 
+AdminPlan planUseOfClasses(const AdminCommand& command, const View& view, const Pools& pools,
+                           const StoreSummaries& stores) {
+  if (pools.settings().usesClasses) return {{Errno::OK, "the cluster uses classes already"}};
+  for (auto& [id, node] : view.nodes) {
+    if (node.storageClass != StorageClass::ANY || command.force) continue;
+    return {{Errno::BUSY, "the class of " + node.name + " is not known: upgrade and start it, or " +
+                              "run `dfs node class " + node.name + " ssd` (or hdd)"}};
+  }
+  auto then = pools.withClasses();
+  std::string text = "new small files will go to SSDs, and large ones to hard disks";
+  if (then.of({}).size() < 2) {
+    text += ", once each class has stores on enough hosts and zones for " +
+            std::to_string(pools.replicas()) + " replicas";
+  }
+  text += "; " + movementText(assignClasses(view, stores, then).bytesToMove);
+  return {.reply = {Errno::OK, text}, .useClasses = true};
+}
+
 }  // namespace
 
 std::vector<ChainInfo> chainsWaitingFor(const View& view, NodeId node) {
@@ -203,7 +247,13 @@ AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const 
                            const StoreRegistry& registry, int64_t nowSec) {
   auto stores = registry.summaries(view);
   if (command.what == Order::SET_REPLICAS)
-    return planReplicaCount(command, view, pools[kDefaultPool], stores, registry);
+    return planReplicaCount(command, view, Pool(view, pools.settings().replicas), stores, registry);
+  bool isAboutClasses = command.what == Order::SET_CLASS || command.what == Order::USE_CLASSES;
+  if (isAboutClasses && !supports(view.format, Feature::STORAGE_CLASSES)) {
+    return {{Errno::NOT_SUP,
+             "storage classes need a newer metadata format: run `dfs upgrade finalize` first"}};
+  }
+  if (command.what == Order::USE_CLASSES) return planUseOfClasses(command, view, pools, stores);
   auto node = view.node(command.node);
   if (node == nullptr) return {{Errno::NO_ENT, "there is no such store"}};
   AdminPlanner of{command, view, pools, stores, nowSec, *node};
@@ -218,6 +268,8 @@ AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const 
       return of.maintain();
     case Order::END_MAINTENANCE:
       return of.endMaintenance();
+    case Order::SET_CLASS:
+      return of.setClass();
     case Order::GIVE_UP_DISK:
       return of.giveUpDisk();
     default:

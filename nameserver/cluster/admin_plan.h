@@ -1,6 +1,6 @@
 #pragma once
 // What follows from an administrator's command: drain, remove or maintain a store, give up its disk
-// (H3, C11), or change the default pool's replica count (H9). Pure functions.
+// (H3, C11), correct its class (J1), change the cluster's replica count (H9), or turn classes on (J2). Pure functions.
 
 #include "nameserver/cluster/store_registry.h"
 
@@ -10,11 +10,12 @@ namespace dfs {
 
 struct AdminPlan {
   AdminReply reply;
-  // What is to be written: a store with its chains, or a replica count, or nothing.
+  // What is to be written: a store with its chains, or a setting, or nothing.
   std::vector<ChainInfo> chains = {};
   std::optional<NodeInfo> node = {};
   uint8_t replicas = 0;
   bool losesData = false;  // the chains may go on with older bytes
+  bool useClasses = false;
 };
 
 AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const Pools& pools,

@@ -30,7 +30,7 @@ size_t fewestDomains(const View& view, const Pool& pool, size_t replicas, Domain
   auto fewest = replicas;
   std::vector<uint64_t> domains;
   for (auto& [id, chain] : view.chains) {
-    if (!pool.owns(id)) continue;
+    if (!pool.owns(chain)) continue;
     domains.clear();
     for (auto& m : chain.members) {
       auto domain = domainOf(m.node);
@@ -39,6 +39,32 @@ size_t fewestDomains(const View& view, const Pool& pool, size_t replicas, Domain
     fewest = std::min(fewest, domains.size() + replicas - std::min(replicas, chain.members.size()));
   }
   return fewest;
+}
+
+template <typename Counts>
+Space spaceOfMembers(const View& view, const StoreRegistry& registry, const Pool& pool,
+                     Counts counts) {
+  std::unordered_set<uint64_t> members;
+  for (auto& [id, chain] : view.chains) {
+    if (!counts(chain)) continue;
+    for (auto& m : chain.members) members.insert(m.node.value);
+    if (members.size() == view.nodes.size()) break;
+  }
+  bool settled = true;
+  std::map<NodeId, StoreSpace> stores;
+  for (auto& [id, node] : view.nodes) {
+    // It is replaced or drained. One of the other class may share a disk with those that count.
+    if (!members.empty() && !members.contains(id.value) && node.isIn(pool.id().storageClass))
+      continue;
+    auto liveness = registry.find(id);
+    if (liveness != nullptr && liveness->space.total != 0) stores[id] = liveness->space;
+    if (liveness == nullptr && node.online &&
+        registry.nowMs() - registry.startMs() < kSpaceSettleMs)
+      settled = false;
+  }
+  auto space = usableSpace(view, pool, stores, pool.width());
+  space.settled = settled;
+  return space;
 }
 
 }  // namespace
@@ -51,6 +77,7 @@ Space usableSpace(const View& view, const Pool& pool, const std::map<NodeId, Sto
   auto limitBy = [&](auto domainOf) {
     BytesByDomain total, free;
     for (auto& [id, store] : stores) {
+      if (!view.nodes.at(id).isIn(pool.id().storageClass)) continue;
       // A store sees only the sharers that lie next to its directory.
       auto sharers = store.disk == 0 ? store.sharers : onDisk[store.disk];
       total[domainOf(id)] += store.total * store.sharers / sharers;
@@ -67,26 +94,31 @@ Space usableSpace(const View& view, const Pool& pool, const std::map<NodeId, Sto
   return space;
 }
 
-Space totalSpace(const View& view, const StoreRegistry& registry, const Pool& pool) {
-  std::unordered_set<uint64_t> members;
-  for (auto& [id, chain] : view.chains) {
-    if (!pool.owns(id)) continue;
-    for (auto& m : chain.members) members.insert(m.node.value);
-    if (members.size() == view.nodes.size()) break;
+Space policySpace(const View& view, const StoreRegistry& registry, const Pools& pools,
+                  StoragePolicy policy) {
+  Space sum{0, 0, true};
+  for (auto id : pools.of(policy)) {
+    Pool pool(view, pools.settings().replicas, id);
+    auto space =
+        spaceOfMembers(view, registry, pool, [&](auto& chain) { return pool.owns(chain); });
+    sum = {sum.bytes + space.bytes, sum.bytesFree + space.bytesFree, sum.settled && space.settled};
   }
-  bool settled = true;
-  std::map<NodeId, StoreSpace> stores;
-  for (auto& [id, node] : view.nodes) {
-    if (!members.empty() && members.count(id.value) == 0) continue;  // replaced or drained
-    auto liveness = registry.find(id);
-    if (liveness != nullptr && liveness->space.total != 0) stores[id] = liveness->space;
-    if (liveness == nullptr && node.online &&
-        registry.nowMs() - registry.startMs() < kSpaceSettleMs)
-      settled = false;
-  }
-  auto space = usableSpace(view, pool, stores, pool.width());
-  space.settled = settled;
-  return space;
+  return sum;
+}
+
+Space classSpace(const View& view, const StoreRegistry& registry, const Pools& pools,
+                 StorageClass storageClass) {
+  Pool pool(view, pools.settings().replicas, {storageClass, 0});
+  return spaceOfMembers(view, registry, pool, [](auto&) { return true; });
+}
+
+std::vector<StorageClass> separateClasses(const View& view) {
+  auto isSsd = [](auto& entry) { return entry.second.isIn(StorageClass::SSD); };
+  auto hasClass = [](auto& entry) { return entry.second.pool.storageClass != StorageClass::ANY; };
+  if (std::ranges::any_of(view.nodes, isSsd) && !std::ranges::all_of(view.nodes, isSsd) &&
+      std::ranges::any_of(view.chains, hasClass))
+    return {StorageClass::SSD, StorageClass::HDD};
+  return {StorageClass::ANY};
 }
 
 }  // namespace dfs

@@ -13,10 +13,15 @@ namespace dfs {
 
 Space usableSpace(const View& view, const Pool& pool, const std::map<NodeId, StoreSpace>& stores,
                   size_t replicas);
-// Of these stores of the view. Those on one disk share it equally.
+// Of those of these stores that have the pool's class. Stores on one disk share it equally.
 
-Space totalSpace(const View& view, const StoreRegistry& registry, const Pool& pool);
-// Of the stores that are in one of its chains and have reported. An unreachable one counts until it is replaced.
-// Pools on the same stores each count all of their free space.
+// These two count the stores that are in a chain and have reported. An unreachable one counts until it is replaced.
+Space policySpace(const View& view, const StoreRegistry& registry, const Pools& pools,
+                  StoragePolicy policy);
+// Of its pools together. Pools on the same stores each count all of their free space.
+Space classSpace(const View& view, const StoreRegistry& registry, const Pools& pools,
+                 StorageClass storageClass);  // at the cluster's replica count
+
+std::vector<StorageClass> separateClasses(const View& view);  // as in Cluster
 
 }  // namespace dfs

@@ -31,12 +31,14 @@ struct SizedStores {
     return id;
   }
   Pool pool() const { return {view, replicas}; }
-  uint64_t promised() { return totalSpace(view, registry, pool()).bytesFree / kBlockBytes; }
+  Pools pools() const { return {view, {replicas}}; }
+  uint64_t promised() { return policySpace(view, registry, pools(), {}).bytesFree / kBlockBytes; }
   void expectFits(uint64_t blocks) {
     EXPECT_EQ(promised(), blocks);
     uint64_t placed = 0;
     for (;; ++placed) {
-      auto places = placeBlocks(view, registry, pool(), process->env.random, 1);
+      auto places =
+          placeBlocks(view, registry, pools(), {{}, FileSize::LARGE, 1}, process->env.random);
       if (!places.ok()) break;
       for (auto& m : view.chains[places->front().first].members)
         registry.liveness(m.node).space.free -= kBlockBytes;
@@ -78,6 +80,16 @@ TEST(Capacity, ASharedDiskCountsOnce) {
   for (uint64_t id : {1, 2}) stores.registry.liveness(NodeId(id)).space.sharers = 2;
   for (uint64_t id : {1, 2, 3}) stores.registry.liveness(NodeId(id)).space.disk = 7;
   EXPECT_EQ(stores.promised(), 60u);
+}
+
+TEST(Capacity, ADiskThatTwoClassesShareCountsOnce) {
+  SizedStores stores(1, {100, 100}, "aa");
+  stores.view.nodes[NodeId(1)].storageClass = StorageClass::SSD;
+  for (uint64_t id : {1, 2}) stores.registry.liveness(NodeId(id)).space.disk = 7;
+  Pools pools(stores.view, {1, true});
+  EXPECT_EQ(classSpace(stores.view, stores.registry, pools, StorageClass::SSD).bytes,
+            50 * kBlockBytes);
+  EXPECT_EQ(policySpace(stores.view, stores.registry, pools, {}).bytes, 100 * kBlockBytes);
 }
 
 TEST(Capacity, MoreReplicasAreRefusedIfTheyDoNotFit) {

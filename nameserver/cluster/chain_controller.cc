@@ -97,13 +97,13 @@ Task<void> ChainController::step() {
 Task<void> ChainController::adoptChains() {
   // Those that were made after the backup: their blocks are kept (N6), so they must be mended and moved like others.
   std::map<ChainId, ChainInfo> found;
-  auto pools = c_.publisher.pools();
+  // Their pools are not known, but no file has their blocks.
+  auto replicas = c_.publisher.pools().replicas();
   auto epoch = firstAfter(leapOf(c_.view.version, kVersionBits), kVersionBits);
   for (auto [id, pending] : admission_.arrivals()) {
     for (auto chain : pending->disk.forgotten) {
       if (!pending->olderDisk && c_.view.chain(chain) == nullptr)
-        found[chain] = {
-            chain, epoch, pools.of(chain).replicas(), {{id, MemberState::LAST_SERVING, 0}}};
+        found[chain] = {chain, epoch, replicas, {{id, MemberState::LAST_SERVING, 0}}};
     }
   }
   std::vector<ChainInfo> chains;
@@ -273,8 +273,18 @@ Task<void> ChainController::createChains() {
   }
   if (c_.view.chains.empty() && usable.size() < storesExpected_) co_return;
   auto pools = c_.publisher.pools();
-  for (auto& pool : pools) {
-    ChainMaker maker(c_.view, usable, pool, c_.view.cluster.low ^ c_.view.cluster.high);
+  for (auto id : pools.inUse()) {
+    co_await c_.budget.spend(c_.view.chains.size());
+    auto mayJoin = [&](auto& entry) {
+      return entry.second.pool.replicas == id.replicas && pools.awaitsClass(entry.second);
+    };
+    if (std::ranges::any_of(c_.view.chains, mayJoin)) continue;
+    auto members = usable;
+    std::erase_if(members,
+                  [&](NodeId node) { return !c_.view.nodes.at(node).isIn(id.storageClass); });
+    Pool pool(c_.view, pools.settings().replicas, id);
+    ChainMaker maker(c_.view, members, pool, c_.view.cluster.low ^ c_.view.cluster.high,
+                     chainsPerNode(pools, id));
     co_await c_.budget.spend(c_.view.chains.size());
     std::vector<ChainInfo> chains;
     while (auto chain = maker.next()) {
@@ -282,7 +292,7 @@ Task<void> ChainController::createChains() {
       co_await c_.budget.spend(usable.size() / kRecordsPerMove);
     }
     if (chains.empty()) continue;
-    KJ_LOG(INFO, "new chains", chains.size(), usable.size());
+    KJ_LOG(INFO, "new chains", chains.size(), members.size());
     auto err = co_await c_.putChains(kj::mv(chains));
     KJ_REQUIRE(err == Errno::OK, "chains could not be made", nameOf(err));
     c_.publisher.refresh();

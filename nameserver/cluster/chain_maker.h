@@ -3,6 +3,7 @@
 //
 // Invariant: deterministic; ties are broken by a hash of the seed.
 
+#include "common/base/limits.h"
 #include "nameserver/cluster/pool.h"
 #include "nameserver/cluster/spread.h"
 
@@ -10,14 +11,18 @@
 
 namespace dfs {
 
-size_t chainsMax(uint32_t replicas);  // that are created, in all pools: they take a MiB of the view
+uint32_t chainsPerNode(const Pools& pools, PoolId id);  // fewer in a pool that only policies use
+size_t chainsMax(uint32_t replicas);                    // that take a MiB of the view
+size_t chainsThatFit(const View& view, const Pool& pool);
+// That may still be created (C12): within that MiB for all pools, or a small share for each beyond it.
 
 class ChainMaker {
-  // Chains are missing when one of the `usable` daemons is in fewer than half of kChainsPerNode chains of the pool, and all of them on
-  // average in fewer than kChainsPerNode that it prefers (else it gets places in those that are there: healing.h): so many that each of them is in kChainsPerNode.
+  // Chains are missing when one of the `usable` daemons is in fewer than half of `perNode` chains of the pool, and all of them on
+  // average in fewer than `perNode` that it prefers (else it gets places in those that are there: healing.h): so many that each of them is in `perNode`.
   // Members as far apart as they can be (spread.h); pairs and heads spread evenly.
  public:
-  ChainMaker(const View& view, const std::vector<NodeId>& usable, const Pool& pool, uint64_t seed);
+  ChainMaker(const View& view, const std::vector<NodeId>& usable, const Pool& pool, uint64_t seed,
+             uint32_t perNode = kChainsPerNode);
   std::optional<ChainInfo> next();  // none: nothing more is missing, or too few daemons
 
  private:
@@ -35,6 +40,7 @@ class ChainMaker {
   const Spread spread_;
   const Pool pool_;
   const uint64_t seed_;
+  const uint32_t perNode_;
   uint64_t lastId_;
   size_t chainsLeft_ = 0;
   std::unordered_map<uint64_t, Use> uses_;

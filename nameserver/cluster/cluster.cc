@@ -2,6 +2,7 @@
 
 #include "nameserver/cluster/capacity.h"
 #include "nameserver/cluster/cluster_parts.h"
+#include "nameserver/cluster/policy_outlook.h"
 
 namespace dfs {
 
@@ -23,23 +24,37 @@ ClusterParts::~ClusterParts() noexcept(false) {
   leash_->cut();
 }
 
-Pool ClusterParts::pool(PoolId id) {
-  publisher_.refresh();
-  return publisher_.pools()[id];
+Outcome<Places> ClusterParts::place(StoragePolicy policy, FileSize size, uint32_t blocks) {
+  return placeBlocks(view(), registry_, pools(), {policy, size, blocks}, env_.random);
 }
 
-Outcome<Places> ClusterParts::place(PoolId id, uint32_t blocks) {
-  return placeBlocks(view(), registry_, pool(id), env_.random, blocks);
-}
-
-Space ClusterParts::space(PoolId id) {
-  auto space = totalSpace(view(), registry_, pool(id));
+Space ClusterParts::space(StoragePolicy policy) {
+  auto space = policySpace(view(), registry_, pools(), policy);
   space.bytesJustDeleted = reclaim_.bytesJustDeleted();
   return space;
 }
 
+PolicyOutlook ClusterParts::outlook(StoragePolicy policy) {
+  return outlookOf(view(), registry_, pools(), policy);
+}
+
+std::vector<StorageClass> ClusterParts::separateClasses() {
+  return dfs::separateClasses(view());
+}
+
+Space ClusterParts::classSpace(StorageClass storageClass) {
+  if (storageClass == StorageClass::ANY) return space({});
+  auto space = dfs::classSpace(view(), registry_, pools(), storageClass);
+  space.bytesJustDeleted = reclaim_.bytesJustDeleted();
+  return space;
+}
+
+bool ClusterParts::isFull(StorageClass storageClass) {
+  return blocksWrites(view(), registry_, pools(), storageClass);
+}
+
 std::vector<HealthSentence> ClusterParts::health() {
-  return clusterHealth({view(), registry_, publisher_.pools(), registry_.summaries(view()),
+  return clusterHealth({view(), registry_, pools(), registry_.summaries(view()),
                         controller_.moves(), options_, env_.clock.wallTime().sec});
 }
 
@@ -58,8 +73,10 @@ std::vector<NodeStatus> ClusterParts::nodes() {
     status.beating = registry_.usable(node);
     status.silentMs = registry_.silentMs(id);
     status.latency = latencies[id];
+    status.storageClass = node.storageClass;
     auto store = registry_.find(id);
     if (store != nullptr) {
+      if (node.storageClass == StorageClass::ANY) status.storageClass = store->reportedClass;
       status.totalBytes = store->space.total;
       status.freeBytes = store->space.free;
       status.viewInstalled = store->viewInstalled;

@@ -48,9 +48,12 @@ class ClusterParts final : public Cluster {
   }
   bool ready() override { return publisher_.ready(); }
   kj::Promise<void> whenReady() override { return publisher_.whenReady(); }
-  Pool pool(PoolId id) override;
-  Outcome<Places> place(PoolId id, uint32_t blocks) override;
-  Space space(PoolId id) override;
+  Outcome<Places> place(StoragePolicy policy, FileSize size, uint32_t blocks) override;
+  Space space(StoragePolicy policy) override;
+  PolicyOutlook outlook(StoragePolicy policy) override;
+  std::vector<StorageClass> separateClasses() override;
+  Space classSpace(StorageClass storageClass) override;
+  bool isFull(StorageClass storageClass) override;
   std::vector<HealthSentence> health() override;
   std::vector<NodeStatus> nodes() override;
   kj::Maybe<schema::NodeControl::Client> control(NodeId node) override;
@@ -68,6 +71,11 @@ class ClusterParts final : public Cluster {
   bool mayBeOrphan(BlockId block) override { return state_->mayBeOrphan(block); }
 
  private:
+  const Pools& pools() {
+    publisher_.refresh();
+    return publisher_.pools();
+  }
+
   Env& env_;
   const ClusterOptions options_;
   kj::Own<ClusterState> state_;

@@ -3,6 +3,8 @@
 //
 // Thread: the loop's. Owner: the cluster. Answers are copies, as in Queries.
 
+#include "nameserver/cluster/pool.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 
@@ -14,7 +16,7 @@ class ClusterState {
  public:
   virtual ~ClusterState() noexcept(false) {}
   virtual kj::Maybe<ClusterInfo> cluster() = 0;
-  virtual std::vector<uint8_t> poolReplicas() = 0;  // the replica count of each pool; 0: auto
+  virtual PoolSettings poolSettings() = 0;
   virtual bool knows(const Moment& heard) = 0;  // N6
   virtual Moment moment() = 0;                  // the last that may be told: it is on the disk
   virtual Queries::Leap lastLeap() { return {}; }
@@ -40,9 +42,9 @@ class QueriesState final : public ClusterState {
       : queries_(queries), replicator_(replicator) {}
 
   kj::Maybe<ClusterInfo> cluster() override { return queries_.cluster(); }
-  std::vector<uint8_t> poolReplicas() override {
-    KJ_IF_MAYBE(info, cluster()) return {info->replicas};
-    return {uint8_t(0)};
+  PoolSettings poolSettings() override {
+    auto store = queries_.store();
+    return {cluster().orDefault({}).replicas, meta::usesClasses(store), meta::policiesInUse(store)};
   }
   bool knows(const Moment& heard) override { return queries_.knows(heard); }
   Moment moment() override {

@@ -31,7 +31,8 @@ TEST(Cluster, ASilentDaemonLeavesItsChainsAndComesBackThroughSyncing) {
 
 TEST(Cluster, H2AStoreThatIsAwayForTooLongIsReplacedAndDoesNoHarmWhenItReturns) {
   TestCluster t(3);
-  t.state.replicas = {2};
+  t.state.settings.replicas = 2;
+  t.state.now.version += 1;
   for (uint64_t n : {1, 2, 3}) t.enroll(n);
   t.run(1000);
   auto chains = t.state.now.chains.size();
@@ -153,14 +154,14 @@ TEST(Cluster, AfterAStartRoomIsToldWhenAllHaveRegisteredOrAfterAWhile) {
   t.enroll(1);
   t.enroll(2);
   t.run(1000);
-  EXPECT_TRUE(t.cluster->space(kDefaultPool).settled);
+  EXPECT_TRUE(t.cluster->space({}).settled);
   t.daemons[2].running = false;
   t.start();
   t.restart(1);
-  EXPECT_FALSE(t.cluster->space(kDefaultPool).settled);
+  EXPECT_FALSE(t.cluster->space({}).settled);
   t.run(kSpaceSettleMs + 100);
-  EXPECT_TRUE(t.cluster->space(kDefaultPool).settled);
-  EXPECT_GT(t.cluster->space(kDefaultPool).bytes, 0u);
+  EXPECT_TRUE(t.cluster->space({}).settled);
+  EXPECT_GT(t.cluster->space({}).bytes, 0u);
 }
 
 TEST(Cluster, AfterAStartSilenceCountsOnlyAfterTheSettleTime) {
@@ -248,7 +249,7 @@ TEST(Cluster, AFullStoreTakesNoNewBlocks) {
   t.run(400);
   t.daemons[1].freeMib = 13;
   t.run(400);
-  EXPECT_EQ(t.cluster->place(kDefaultPool, 1).err(), Errno::NO_SPACE);
+  EXPECT_EQ(t.cluster->place({}, FileSize::LARGE, 1).err(), Errno::NO_SPACE);
   EXPECT_TRUE(t.says("STORE_FULL"));
 }
 

@@ -53,10 +53,12 @@ struct Store {
   NodeId id;
   const StoreSummary& summary;
   Duty duty;
-  double capacity;  // bytes: what it holds and what it can still take
+  StorageClass storageClass;                                                      // SSD or HDD
+  double capacity = static_cast<double>(summary.heldBytes() + summary.room + 1);  // bytes
   uint64_t load = 0;
   uint64_t places = 0;
-  uint64_t fairPlaces = 0;  // the mean of the cluster, or of its zone if that is less
+  uint64_t fairPlaces[2] = {};
+  // The mean of all stores, and of its class; or of those in its zone, if that is less.
   uint64_t comingBytes = 0;
   size_t coming[2] = {};  // chains, by whether they lack a copy
 
@@ -71,14 +73,31 @@ struct Store {
   }
 };
 
+struct StoreGroup {
+  // The stores among which the chains of a class are evened out.
+  StorageClass storageClass;
+  std::vector<Store*> all = {}, takers = {};
+  double mean = 0;  // how full they are together
+
+  bool has(const Store& s) const { return isEverything() || s.storageClass == storageClass; }
+  bool isEverything() const { return storageClass == StorageClass::ANY; }
+  bool wants(const Store& s) const {
+    return s.takes() && (s.duty == Duty::FILLING || s.fill() < mean - kUneven);
+  }
+  bool overfull(const Store& s) const { return s.full() || s.fill() > mean + kUneven; }
+};
+
 class Healer {
  public:
   Healer(const View& view, const StoreSummaries& summaries, const Pools& pools)
       : view_(view), spread_(view), pools_(pools), window_(view.version) {
     for (auto& [id, summary] : summaries) {
-      stores_.emplace(id, Store{id, summary, view.nodes.at(id).role.duty,
-                                static_cast<double>(summary.heldBytes() + summary.room + 1)});
-      all_.push_back(byNumber_[id.value] = &stores_.at(id));
+      auto& node = view.nodes.at(id);
+      auto storageClass = node.isIn(StorageClass::SSD) ? StorageClass::SSD : StorageClass::HDD;
+      auto& s = stores_.emplace(id, Store{id, summary, node.role.duty, storageClass}).first->second;
+      byNumber_[id.value] = &s;
+      everything_.all.push_back(&s);
+      groupOf(storageClass).all.push_back(&s);
       counted_ = counted_ && (summary.counted || !summary.alive);
     }
   }
@@ -120,8 +139,8 @@ class Healer {
             each(chains_, [this](auto& chain) { expectLeaver(chain); }),
             each(chains_, replaceIf(true)),
             each(chains_, replaceIf(false)),
-            once(&Healer::findMeans),
-            once(&Healer::chooseTakers),
+            each(groups_, [this](auto& group) { findMeans(group); }),
+            each(groups_, [this](auto& group) { chooseTakers(group); }),
             each(chains_, [this](auto& chain) { rebalance(chain); }),
             each(resting_, [this](auto& one) { rebalanceResting(*one.first, one.second); }),
             each(chains_, [this](auto& chain) { tally(chain); }),
@@ -129,8 +148,16 @@ class Healer {
             each(chains_, [this](auto& chain) { collect(chain); })};
   }
 
+  uint8_t replicasFor(const ChainInfo& chain) {
+    if (pools_.isCountInUse(chain.pool.replicas)) return pools_.replicasFor(chain);
+    // Chains are never removed. One that is no longer needed must not depend on one disk, or on many.
+    if (!counted_) return chain.replicas;
+    return bytesOf(chain) == 0 ? pools_.replicas() : chain.pool.replicas;
+  }
+
   void survey(const ChainInfo& chain) {
-    auto replicas = pools_.of(chain.id).replicasFor(chain);
+    auto replicas = replicasFor(chain);
+    hasChainsOfAll_ = hasChainsOfAll_ || groupOf(chain).isEverything();
     if (chain.replicas == replicas && atRest(chain)) {
       auto bytes = resting_.emplace_back(&chain, bytesOf(chain)).second;
       for (auto& m : chain.members) store(m.node).count(bytes);
@@ -150,6 +177,18 @@ class Healer {
   // --- how things stand
 
   Store& store(NodeId node) { return *byNumber_.at(node.value); }
+  StoreGroup& groupOf(StorageClass storageClass) {
+    return groups_.at(static_cast<size_t>(storageClass));
+  }
+  StoreGroup& groupOf(const ChainInfo& chain) {
+    auto& group = groupOf(chain.pool.storageClass);
+    return group.all.empty() ? everything_ : group;
+  }
+  bool hasWrongClass(const ChainInfo& chain) {
+    auto& group = groupOf(chain);
+    return !group.isEverything() &&
+           std::ranges::any_of(chain.members, [&](auto& m) { return !group.has(store(m.node)); });
+  }
   static bool lacks(const ChainInfo& chain) { return chain.servingCount() < chain.replicas; }
 
   uint64_t bytesOf(const ChainInfo& chain) {
@@ -211,29 +250,28 @@ class Healer {
     s.places -= 1;
   }
 
-  void findMeans() {
+  void findMeans(StoreGroup& group) {
     struct Sum {
       uint64_t places = 0, stores = 0;
     } all;
     std::map<size_t, Sum> zones;
     double load = 0, capacity = 1;
-    for (auto& [id, s] : stores_) {
-      if (!s.takes()) continue;
-      load += static_cast<double>(s.load);
-      capacity += s.capacity;
-      for (auto* sum : {&all, &zones[spread_.zoneOf(id)]})
-        *sum = {sum->places + s.places, sum->stores + 1};
+    work_ += group.all.size();
+    for (auto* s : group.all) {
+      if (!s->takes()) continue;
+      load += static_cast<double>(s->load);
+      capacity += s->capacity;
+      for (auto* sum : {&all, &zones[spread_.zoneOf(s->id)]})
+        *sum = {sum->places + s->places, sum->stores + 1};
     }
-    mean_ = load / capacity;
-    for (auto& [id, s] : stores_) {
-      auto zone = zones[spread_.zoneOf(id)];
-      if (s.takes()) s.fairPlaces = std::min(all.places / all.stores, zone.places / zone.stores);
+    group.mean = load / capacity;
+    for (auto* s : group.all) {
+      if (!s->takes()) continue;
+      auto zone = zones[spread_.zoneOf(s->id)];
+      s->fairPlaces[!group.isEverything()] =
+          std::min(all.places / all.stores, zone.places / zone.stores);
     }
   }
-  bool wants(const Store& s) const {
-    return s.takes() && (s.duty == Duty::FILLING || s.fill() < mean_ - kUneven);
-  }
-  bool overfull(const Store& s) const { return s.full() || s.fill() > mean_ + kUneven; }
 
   // --- members go
 
@@ -253,7 +291,8 @@ class Healer {
       auto& s = store(node);
       return std::tuple(!anyApart(without(all, node)), s.duty == Duty::DRAINING,
                         -int64_t(spread_.lack(without(all, node), chain.replicas)),
-                        s.duty != Duty::FILLING, empty ? 0 : s.fill(), s.places, node);
+                        !groupOf(chain).has(s), s.duty != Duty::FILLING, empty ? 0 : s.fill(),
+                        s.places, node);
     };
     auto serving = membersOf(chain, serves);
     return *std::max_element(serving.begin(), serving.end(),
@@ -293,7 +332,7 @@ class Healer {
     work_ += among.size() / 2;
     auto bytes = bytesOf(chain);
     // In a large cluster a rebuild is fastest if each store takes little. It is evened out later.
-    bool spreadsWork = lacks(chain) && all_.size() > kTakersMax;
+    bool spreadsWork = lacks(chain) && groupOf(chain).all.size() > kTakersMax;
     auto score = [bytes, spreadsWork](const Store& s) {
       auto fill = bytes == 0 ? 0 : s.fill(static_cast<double>(bytes));
       return std::tuple(fill > kNearlyFull, spreadsWork ? s.coming[1] : 0, fill, s.places);
@@ -320,17 +359,18 @@ class Healer {
     return best;
   }
 
-  template <typename Fits> Choice replacement(const ChainInfo& chain, Fits fits) {
-    if (all_.size() > kWindowStores) {
+  template <typename Fits>
+  Choice replacement(const std::vector<Store*>& all, const ChainInfo& chain, Fits fits) {
+    if (all.size() > kWindowStores) {
       std::vector<Store*> some;
       window_ += 1;
       some.reserve(kWindowStores);
       for (size_t i = 0; i < kWindowStores; ++i)
-        some.push_back(all_[(window_ + i * all_.size() / kWindowStores) % all_.size()]);
+        some.push_back(all[(window_ + i * all.size() / kWindowStores) % all.size()]);
       auto choice = emptiest(some, chain, kBlockBytes, fits);
       if (choice.node || ++fullSearches_ > kFullSearchesMax) return choice;
     }
-    return emptiest(all_, chain, kBlockBytes, fits);
+    return emptiest(all, chain, kBlockBytes, fits);
   }
 
   bool add(ChainInfo& chain, NodeId node) {
@@ -349,9 +389,12 @@ class Healer {
     auto staying = membersOf(chain, [&](auto& m) { return stays(chain, m); });
     if (staying.size() < chain.replicas) {
       auto lack = spread_.lack(staying, chain.replicas);
-      auto choice = replacement(chain, [&](NodeId id) {
+      auto fits = [&](NodeId id) {
         return spread_.lack(with(staying, id), chain.replicas) <= lack;
-      });
+      };
+      auto& group = groupOf(chain);
+      auto choice = replacement(group.all, chain, fits);
+      if (!choice.node && !group.isEverything()) choice = replacement(everything_.all, chain, fits);
       if (!add(chain, choice.node)) untaken_[chain.id] = choice.why;
     }
     // One member is brought up at a time, and one without room would have its turn for ever.
@@ -365,43 +408,48 @@ class Healer {
       *next = {std::exchange(syncing->node, next->node), MemberState::WAITING, 0};
   }
 
-  void chooseTakers() {
-    auto sorted = all_;
+  void chooseTakers(StoreGroup& group) {
+    auto sorted = group.all;
+    work_ += sorted.size();
     std::erase_if(sorted, [](auto* s) { return !s->takes(); });
     std::ranges::stable_sort(
-        sorted, {}, [this](auto* s) { return std::tuple(!wants(*s), s->fill(), s->places); });
+        sorted, {}, [&](auto* s) { return std::tuple(!group.wants(*s), s->fill(), s->places); });
     std::set<size_t> zones;
     for (auto* s : sorted) {
       bool addsZone = zones.size() < kTakersMax && zones.insert(spread_.zoneOf(s->id)).second;
-      if (takers_.size() < kTakersMax || addsZone) takers_.push_back(s);
+      if (group.takers.size() < kTakersMax || addsZone) group.takers.push_back(s);
     }
   }
 
   bool mayMove(const ChainInfo& chain, uint64_t bytes) {
     // Rules out most chains quickly.
     auto isIdle = [](auto* s) { return s->coming[0] < kChainsComingMax; };
-    if (std::ranges::none_of(takers_, isIdle)) return false;
+    auto& group = groupOf(chain);
+    if (std::ranges::none_of(group.takers, isIdle) &&
+        std::ranges::none_of(everything_.takers, isIdle))
+      return false;
+    if (hasWrongClass(chain)) return true;
     for (auto& m : chain.members) {
       auto& from = store(m.node);
-      for (auto* to : takers_) {
-        if (isIdle(to) && wouldEven(from, *to, static_cast<double>(bytes))) return true;
+      for (auto* to : group.takers) {
+        if (isIdle(to) && wouldEven(group, from, *to, static_cast<double>(bytes))) return true;
       }
     }
     return spread_.lack(membersOf(chain, serves), chain.replicas) != 0;
   }
 
-  bool wouldEven(const Store& from, const Store& to, double bytes) const {
+  static bool wouldEven(const StoreGroup& group, const Store& from, const Store& to, double bytes) {
     if (from.duty == Duty::FILLING && to.duty != Duty::FILLING)
       return false;  // the taker would be the one to leave
     // New blocks come with places in chains, also in empty ones.
     if (bytes == 0)
       return to.duty == Duty::FILLING && to.places < kChainsPerNode &&
-             to.places + 1 < from.places && from.places > from.fairPlaces;
-    return (wants(to) || overfull(from)) && to.fill(bytes) <= from.fill(-bytes);
+             to.places + 1 < from.places && from.places > from.fairPlaces[!group.isEverything()];
+    return (group.wants(to) || group.overfull(from)) && to.fill(bytes) <= from.fill(-bytes);
   }
 
   void rebalance(ChainInfo& chain) {
-    if (counted_ && atRest(chain) && !spreadOut(chain)) evenOut(chain);
+    if (counted_ && atRest(chain) && !spreadOut(chain) && !moveToClass(chain)) evenOut(chain);
   }
 
   void rebalanceResting(const ChainInfo& chain, uint64_t bytes) {
@@ -419,23 +467,42 @@ class Healer {
       auto all = with(members, id);
       return spread_.lack(without(all, leaver(chain, all)), chain.replicas) < lack;
     };
-    return add(chain, emptiest(takers_, chain, kSpareBytes, better).node);
+    return add(chain, emptiest(groupOf(chain).takers, chain, kSpareBytes, better).node) ||
+           (!groupOf(chain).isEverything() &&
+            add(chain, emptiest(everything_.takers, chain, kSpareBytes, better).node));
+  }
+
+  bool moveToClass(ChainInfo& chain) {
+    if (!hasWrongClass(chain)) return false;
+    auto& group = groupOf(chain);
+    auto members = membersOf(chain, serves);
+    auto lack = spread_.lack(members, chain.replicas);
+    auto bytes = static_cast<double>(bytesOf(chain));
+    auto replacesWrongOne = [&](NodeId id) {
+      if (store(id).fill(bytes) > kNearlyFull || store(id).coming[0] >= kChainsComingMax)
+        return false;
+      auto all = with(members, id);
+      auto giver = leaver(chain, all);
+      return !group.has(store(giver)) && spread_.lack(without(all, giver), chain.replicas) <= lack;
+    };
+    return add(chain, emptiest(group.takers, chain, kSpareBytes, replacesWrongOne).node);
   }
 
   void evenOut(ChainInfo& chain) {
     auto members = membersOf(chain, serves);
     auto lack = spread_.lack(members, chain.replicas);
     auto bytes = static_cast<double>(bytesOf(chain));
+    auto& group = groupOf(chain);
     auto evens = [&](NodeId id) {
-      auto mayGive = [&](NodeId from) { return wouldEven(store(from), store(id), bytes); };
-      bool othersWait = all_.size() > kTakersMax && store(id).coming[0] >= kChainsComingMax;
+      auto mayGive = [&](NodeId from) { return wouldEven(group, store(from), store(id), bytes); };
+      bool othersWait = group.all.size() > kTakersMax && store(id).coming[0] >= kChainsComingMax;
       if (othersWait || std::ranges::none_of(members, mayGive)) return false;
       auto all = with(members, id);
       auto giver = leaver(chain, all);
-      return wouldEven(store(giver), store(id), bytes) &&
+      return wouldEven(group, store(giver), store(id), bytes) &&
              spread_.lack(without(all, giver), chain.replicas) <= lack;
     };
-    add(chain, emptiest(takers_, chain, kSpareBytes, evens).node);
+    add(chain, emptiest(group.takers, chain, kSpareBytes, evens).node);
   }
 
   // --- what is left to do
@@ -475,7 +542,8 @@ class Healer {
       if (s.duty != Duty::FILLING || !s.summary.alive || (counted_ && !underWay_ && !othersAway_))
         continue;
       auto& work = result_.ofStore[id];
-      work.bytes += static_cast<uint64_t>(std::max(0.0, (mean_ - s.fill()) * s.capacity));
+      auto mean = (hasChainsOfAll_ ? everything_ : groupOf(s.storageClass)).mean;
+      work.bytes += static_cast<uint64_t>(std::max(0.0, (mean - s.fill()) * s.capacity));
       if (work.chains == 0 && othersAway_) work.why = Obstacle::OTHERS_AWAY;
     }
   }
@@ -486,11 +554,13 @@ class Healer {
   size_t window_, fullSearches_ = 0;
   std::map<NodeId, Store> stores_;
   std::unordered_map<uint64_t, Store*> byNumber_;
-  std::vector<Store*> all_, takers_;
+  std::array<StoreGroup, 3> groups_{
+      {{StorageClass::ANY}, {StorageClass::SSD}, {StorageClass::HDD}}};
+  StoreGroup& everything_ = groups_[0];
+  bool hasChainsOfAll_ = false;
   std::vector<std::pair<const ChainInfo*, uint64_t>> resting_;  // chains at rest, and their bytes
   std::vector<ChainInfo> chains_;                               // the others
   std::map<ChainId, Obstacle> untaken_;  // they need a member, and no store can be one
-  double mean_ = 0;                      // how full the stores are together
   bool counted_ = true;
   bool underWay_ = false, othersAway_ = false;  // of some chain
   Healing result_;

@@ -2,8 +2,8 @@
 // Which chains get another member, and which let one go (H1 to H3). A pure function of the view and of what is known of the stores: no
 // move is remembered anywhere, so each goes on under whichever name server leads.
 //
-// A chain gets a member, in this order: for a copy that it lacks; in place of one that is drained; to spread its copies; to even out how
-// full the stores are.
+// A chain gets a member, in this order: for a copy that it lacks; in place of one that is drained; to spread its copies; in place of one
+// of the wrong class; to even out how full the stores of its class are. Only the first three may take a store of another class (J2).
 //
 // Invariants:
 //   1. Only chains that serve change. A member goes only when as many others serve, and are alive, as there are to be copies.

@@ -1,5 +1,7 @@
 #include "nameserver/cluster/healing_driver.h"
 
+#include "nameserver/cluster/class_assignment.h"
+
 namespace dfs {
 namespace {
 
@@ -15,13 +17,21 @@ Task<void> HealingDriver::run() {
   lastRunMs_ = c_.clock.bootMs();
   auto stores = c_.registry.summaries(c_.view);
   auto pools = c_.publisher.pools();
+  if (pools.settings().usesClasses && pools.domains(StorageClass::SSD).stores != 0 &&
+      pools.domains(StorageClass::HDD).stores != 0)
+    co_await giveClasses(stores, pools);
   auto healing = co_await healInSlices(c_.view, stores, pools, c_.budget);
   moves_.see(healing, c_.clock.bootMs());
   auto& changed = healing.changed;
   std::vector<NodeInfo> nodes;
   for (auto& [id, node] : c_.view.nodes) {
     auto role = nextRole(node, stores.at(id));
-    if (role != node.role) nodes.emplace_back(node).role = role;
+    auto store = c_.registry.find(id);
+    auto storageClass = node.storageClass;
+    if (store != nullptr) storageClass = c_.classToRecord(storageClass, store->reportedClass);
+    if (role == node.role && storageClass == node.storageClass) continue;
+    nodes.emplace_back(node).role = role;
+    nodes.back().storageClass = storageClass;
   }
   if (!changed.empty()) KJ_LOG(INFO, "chains get or lose a member", changed.size());
   auto err = co_await c_.putChains(kj::mv(changed));
@@ -30,6 +40,23 @@ Task<void> HealingDriver::run() {
   }
   KJ_REQUIRE(err == Errno::OK, "chains could not be given other stores", nameOf(err));
   c_.publisher.refresh();
+}
+
+Task<void> HealingDriver::giveClasses(const StoreSummaries& stores, const Pools& pools) {
+  if (std::ranges::any_of(stores, [](auto& s) { return s.second.alive && !s.second.counted; }))
+    co_return;
+  co_await c_.budget.spend(c_.view.chains.size());
+  auto assignment = assignClasses(c_.view, stores, pools);
+  std::vector<ChainInfo> chains;
+  for (auto [id, storageClass] : assignment.chains) {
+    auto& next = chains.emplace_back(c_.view.chains.at(id));
+    next.pool.storageClass = storageClass;
+    next.epoch += 1;
+    co_await c_.budget.spend(kRecordsPerMove);
+  }
+  if (!chains.empty()) KJ_LOG(INFO, "chains get a class", chains.size(), assignment.bytesToMove);
+  auto err = co_await c_.putChains(kj::mv(chains));
+  KJ_REQUIRE(err == Errno::OK, "chains could not be given a class", nameOf(err));
 }
 
 Task<void> HealingDriver::updateMoves() {

@@ -19,6 +19,7 @@ class HealingDriver {
   const Moves& moves() const { return moves_; }
 
  private:
+  Task<void> giveClasses(const StoreSummaries& stores, const Pools& pools);  // both outlive it
   NodeRole nextRole(const NodeInfo& node, const StoreSummary& store) const;
 
   StepContext& c_;

@@ -2,6 +2,7 @@
 
 #include "nameserver/cluster/healing.h"
 
+#include "nameserver/cluster/class_assignment.h"
 #include "nameserver/cluster/progress.h"
 #include "nameserver/cluster/spread.h"
 #include "tests/sim/world/sim_random.h"
@@ -79,6 +80,94 @@ struct HealingWorld {
     return copied;
   }
 };
+
+struct HybridHealing : HealingWorld {
+  // Odd stores are SSDs.
+  explicit HybridHealing(const std::string& hosts) : HealingWorld(hosts) {
+    for (auto& [id, info] : view.nodes)
+      info.storageClass = id.value % 2 == 1 ? StorageClass::SSD : StorageClass::HDD;
+  }
+  void ssdChain(uint64_t id, const std::vector<std::pair<uint64_t, MemberState>>& members) {
+    chain(id, members, kGib);
+    view.chains[ChainId(id)].pool.storageClass = StorageClass::SSD;
+  }
+};
+
+TEST(Healing, AReplacementHasTheClassOfTheChainIfThatCostsNoRedundancyOrSpread) {
+  HybridHealing w("aabbcc");
+  w.ssdChain(1, {{1, SERVING}, {3, OFFLINE}});
+  w.lose(3);
+  w.store(5).room = 2 * kGib;
+  EXPECT_EQ(w.next(), "1se 3of 5wa ");
+  w.store(5).room = 0;
+  EXPECT_EQ(w.next(), "1se 3of 4wa ");
+  w.store(5).room = 1000 * kGib;
+  w.node(5).host = "a";
+  EXPECT_EQ(w.next(), "1se 3of 4wa ");
+}
+
+TEST(Healing, AMemberOfTheWrongClassLeavesOnceTheRightOneHasRoom) {
+  HybridHealing w("aabb");
+  w.ssdChain(1, {{1, SERVING}, {4, SERVING}});
+  w.store(3).room = kGib + kGib / 16;
+  EXPECT_EQ(w.next(), "");
+  w.store(3).room = 1000 * kGib;
+  EXPECT_EQ(w.settle(), 1U);
+  EXPECT_EQ(w.view.chains[ChainId(1)].stateOf(NodeId(4)), nullptr);
+}
+
+TEST(Healing, FullSsdsAreNotEvenedOutWithHardDisks) {
+  HybridHealing w("aabb");
+  for (uint64_t id = 1; id <= 800; ++id) w.ssdChain(id, {{1, SERVING}, {3, SERVING}});
+  EXPECT_EQ(w.next(), "");
+}
+
+TEST(Healing, MixedChainsComeToRestApartAndInOneClass) {
+  // Method: random chains on random clusters in which both classes span two hosts at least.
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    SCOPED_TRACE(seed);
+    SimRandom random(seed);
+    std::string hosts = "aabb";
+    for (auto more = random.below(8); more > 0; --more) hosts += "abcd"[random.below(4)];
+    HybridHealing w(hosts);
+    for (uint64_t id = 1; id <= 60; ++id) {
+      auto one = random.below(hosts.size()), other = one + 1 + random.below(hosts.size() - 1);
+      w.chain(id, {{one + 1, SERVING}, {other % hosts.size() + 1, SERVING}},
+              random.below(4) * kGib);
+    }
+    auto assignment = assignClasses(w.view, w.stores, Pools(w.view, {2, true}));
+    ASSERT_EQ(assignment.chains.size(), 60U);
+    uint64_t bytesToMove = 0;
+    for (auto [id, storageClass] : assignment.chains) {
+      w.view.chains[id].pool.storageClass = storageClass;
+      for (auto& m : w.view.chains[id].members) {
+        if (w.node(m.node.value).storageClass != storageClass)
+          bytesToMove += w.stores[m.node].heldOf(id);
+      }
+    }
+    EXPECT_EQ(assignment.bytesToMove, bytesToMove);
+    w.settle();
+    for (auto& [id, chain] : w.view.chains) {
+      ASSERT_EQ(chain.members.size(), 2U);
+      auto &one = w.view.nodes[chain.members[0].node], &other = w.view.nodes[chain.members[1].node];
+      EXPECT_NE(one.host, other.host);
+      EXPECT_EQ(one.storageClass, chain.pool.storageClass);
+      EXPECT_EQ(other.storageClass, chain.pool.storageClass);
+    }
+  }
+}
+
+TEST(Healing, APoolOutOfUseKeepsItsCountWhileItHasData) {
+  HealingWorld w("abc");
+  for (uint64_t id : {1, 2}) {
+    w.chain(id, {{1, SERVING}}, id == 1 ? kGib : 0);
+    w.view.chains[ChainId(id)].replicas = w.view.chains[ChainId(id)].pool.replicas = 1;
+  }
+  auto changed = w.plan().changed;
+  ASSERT_EQ(changed.size(), 1U);
+  EXPECT_EQ(changed[0].id, ChainId(2));
+  EXPECT_EQ(changed[0].replicas, 2);
+}
 
 TEST(Healing, InALargeClusterAnEmptyDiskGetsNoMoreOfARebuildThanOthers) {
   std::string hosts;

@@ -303,7 +303,7 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const StoreRe
 std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
   auto& view = facts.view;
   auto& registry = facts.registry;
-  auto& pool = facts.pools[kDefaultPool];
+  Pool pool(view, facts.pools.settings().replicas);
   std::vector<HealthSentence> all;
   waitingChains(all, view, registry);
   badBlocks(all, view, registry);
@@ -328,6 +328,7 @@ std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
     }
   }
   upkeep(all, facts);
+  classHealth(all, facts);
   bool none = view.chains.empty();
   if (pool.width() < pool.replicas() || none) {
     auto wanted = std::max<size_t>(pool.replicas(), none ? facts.options.nodesExpected : 0);

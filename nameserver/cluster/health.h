@@ -18,10 +18,13 @@ struct HealthFacts {
 
 std::vector<HealthSentence> clusterHealth(const HealthFacts& facts);
 // STORE_DOWN, STORE_EMPTY, STORE_DISK_OLDER, STORE_BROKEN, STORE_UNHEARD, STORE_SYNCING, STORE_FULL,
-// BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES; and those of upkeep().
+// BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES; and those of the next two.
 
 void upkeep(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STORE_IMPAIRED, STORES_APART, REPLICAS_TOGETHER, STORE_SLOW, CHAINS_SHORT, SCRUB_LATE; STORE_DRAINING, a notice while it gets on; and the notices STORE_DRAINED, STORE_FILLING,
 // STORE_MAINTAINED, STORE_NEARLY_FULL, DATA_MOVING, SCRUB_RUNNING, BLOCKS_MENDED.
+
+void classHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
+// The notices CLASSES_OFF, CLASS_MISMATCH and CLASS_FULL.
 
 }  // namespace dfs

@@ -222,7 +222,7 @@ void upkeep(Sentences& all, const HealthFacts& f) {
     if (f.summaries.at(id).alive) disk(all, f, node, *f.registry.find(id));
   }
   auto &lacking = f.moves.lacking, &evening = f.moves.evening;
-  auto& pool = f.pools[kDefaultPool];
+  Pool pool(f.view, f.pools.settings().replicas);
   if (lacking.work().chains != 0 && pool.width() == pool.replicas()) {
     all.push_back({false, "CHAINS_SHORT",
                    std::to_string(lacking.work().chains) + " chains have too few members",

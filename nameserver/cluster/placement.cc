@@ -1,5 +1,7 @@
 #include "nameserver/cluster/placement.h"
 
+#include "nameserver/cluster/class_assignment.h"
+
 #include <algorithm>
 #include <cmath>
 
@@ -19,16 +21,37 @@ bool takesWrites(const ChainMember& m) {
   return m.state == MemberState::SERVING || m.state == MemberState::SYNCING;
 }
 
-bool roomOf(const StoreRegistry& registry, const ChainInfo& chain, uint64_t& room) {
-  // The least of those that have to take the bytes. False: one of them has not told yet.
-  room = UINT64_MAX;
+struct ChainRoom {
+  uint64_t bytes = UINT64_MAX;  // the least of the members that have to take them
+  bool isTight = false;
+};
+
+std::optional<ChainRoom> roomOf(const StoreRegistry& registry, const ChainInfo& chain) {
+  // None: it does not serve, or a member has not reported yet.
+  if (chain.servingCount() == 0) return std::nullopt;
+  ChainRoom room;
   for (auto& m : chain.members) {
     if (!takesWrites(m)) continue;
     auto store = registry.find(m.node);
-    if (store == nullptr || store->registration == 0) return false;
-    room = std::min(room, store->space.usable());
+    if (store == nullptr || store->registration == 0) return std::nullopt;
+    room.bytes = std::min(room.bytes, store->space.usable());
+    room.isTight = room.isTight || store->space.usable() < store->space.total / kSpillShare;
   }
-  return true;
+  return room;
+}
+
+std::vector<const ChainInfo*> chainsFor(const View& view, const Pools& pools,
+                                        StoragePolicy policy) {
+  std::map<PoolId, Pool> met;
+  std::vector<const ChainInfo*> preferred, others;
+  for (auto& [id, chain] : view.chains) {
+    // Healing is about to restore the count of one that was out of use.
+    if (!policy.accepts(chain.pool) || chain.replicas < policy.replicas) continue;
+    auto& pool =
+        met.try_emplace(chain.pool, view, pools.settings().replicas, chain.pool).first->second;
+    (pool.prefers(chain) ? preferred : others).push_back(&chain);
+  }
+  return preferred.empty() ? others : preferred;  // these are better than none
 }
 
 void balanceWeights(const View& view, const StoreRegistry& registry,
@@ -81,27 +104,31 @@ Places share(std::vector<Candidate>& chosen, uint32_t blocks) {
 
 }  // namespace
 
-Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, const Pool& pool,
-                            Random& random, uint32_t blocks) {
+Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, const Pools& pools,
+                            BlocksWanted wanted, Random& random) {
+  auto [policy, size, blocks] = wanted;
   if (blocks == 0) return Places();
-  bool anyPreferred = std::any_of(view.chains.begin(), view.chains.end(),
-                                  [&](auto& c) { return pool.prefers(c.second); });
+  auto ids = pools.of(policy);
+  auto first = (size == FileSize::SMALL ? ids.front() : ids.back()).storageClass;
   bool serving = false;
-  std::vector<Candidate> whole;
-  std::vector<Candidate> partial;
-  for (auto& [id, chain] : view.chains) {
-    // Until the pool has chains that it prefers, its others are better than none.
-    if (!(anyPreferred ? pool.prefers(chain) : pool.owns(id)) || chain.servingCount() == 0)
-      continue;
-    uint64_t room = 0;
-    if (!roomOf(registry, chain, room)) continue;
+  std::vector<Candidate> from;
+  std::tuple<bool, bool, bool> best{true, true, true};
+  for (auto* chain : chainsFor(view, pools, policy)) {
+    auto room = roomOf(registry, *chain);
+    if (!room) continue;
     serving = true;
-    if (room < kBlockBytes) continue;
-    Candidate candidate{id, static_cast<double>(room)};
-    (chain.servingCount() == chain.members.size() ? whole : partial).push_back(candidate);
+    if (room->bytes < kBlockBytes) continue;
+    std::tuple rank(chain->servingCount() != chain->members.size(), ids.size() > 1 && room->isTight,
+                    chain->pool.storageClass != first || membersOutside(view, *chain, first) != 0);
+    if (rank > best) continue;
+    if (rank < std::exchange(best, rank)) from.clear();
+    from.push_back({chain->id, static_cast<double>(room->bytes)});
   }
-  auto& from = whole.empty() ? partial : whole;
-  if (from.empty()) return serving ? Errno::NO_SPACE : Errno::AGAIN;
+  if (from.empty()) {
+    // No chain will ever be made for a class that has no store.
+    bool hasLostClass = first != StorageClass::ANY && pools.domains(first).stores == 0;
+    return serving || hasLostClass ? Errno::NO_SPACE : Errno::AGAIN;
+  }
 
   while (from.size() > kWeighedChainsMax) {
     from[random.next() % from.size()] = from.back();
@@ -118,6 +145,23 @@ Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, con
   });
   from.resize(std::min<size_t>({from.size(), blocks, kRowsPerAnswerMax}));
   return share(from, blocks);
+}
+
+bool blocksWrites(const View& view, const StoreRegistry& registry, const Pools& pools,
+                  StorageClass storageClass) {
+  auto isCause = [&](const ChainMember& m) {
+    return takesWrites(m) && view.nodes.at(m.node).isIn(storageClass) &&
+           registry.find(m.node)->space.full();
+  };
+  return std::ranges::any_of(pools.inUse(), [&](PoolId id) {
+    bool blocked = false;
+    for (auto* chain : chainsFor(view, pools, {id.storageClass, id.replicas})) {
+      auto room = roomOf(registry, *chain);
+      if (room && room->bytes >= kBlockBytes) return false;
+      blocked = blocked || (room && std::ranges::any_of(chain->members, isCause));
+    }
+    return blocked;
+  });
 }
 
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// Which chains of a pool new blocks go to (N5).
+// Which chains new blocks go to (N5, J3).
 //
 // Thread: the loop's. Pure but for the random numbers that are handed in.
 
@@ -9,13 +9,24 @@
 
 namespace dfs {
 
-using Places = std::vector<std::pair<ChainId, uint32_t>>;
+inline constexpr uint64_t kSpillShare = 8;
+// Class auto avoids stores with less than this part free, so it never makes history expire on one class while the other has room (P4).
 
-Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, const Pool& pool,
-                            Random& random, uint32_t blocks);
-// By weighted choice so that all stores fill up together, as far as they can (capacity.h);
-// chains with all their copies
-// before those that lack some. At most kRowsPerAnswerMax chains. NO_SPACE: those that serve are
-// full. AGAIN: none serves.
+struct BlocksWanted {
+  StoragePolicy policy;
+  FileSize size;
+  uint32_t blocks;
+};
+
+Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, const Pools& pools,
+                            BlocksWanted wanted, Random& random);
+// Among the chains that the policy accepts: those with all their replicas before those that lack
+// some, then those of the class for that size (J3). By weighted choice so that their stores fill
+// up together, as far as they can (capacity.h). At most kRowsPerAnswerMax chains.
+// NO_SPACE: those that serve are full. AGAIN: none serves.
+
+bool blocksWrites(const View& view, const StoreRegistry& registry, const Pools& pools,
+                  StorageClass storageClass);
+// A pool in use takes no new block, and a full store of that class is among the causes.
 
 }  // namespace dfs

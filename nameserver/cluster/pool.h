@@ -1,55 +1,76 @@
 #pragma once
-// A pool is the unit of placement: a set of chains with one replica count (N5, H9). Pools share the
-// stores. A cluster has exactly one; tests run more.
+// A pool is the unit of placement: the chains of one class and replica count (J2). Pools share the
+// stores. Each chain records its pool; which pools take new blocks follows from the policies.
 //
 // Values, computed from one view.
-// Invariant: every chain id belongs to one pool. No chain records its pool: the ids are dealt to the
-// pools in turn.
 
 #include "common/cluster/view.h"
 
+#include <array>
 #include <vector>
 
 namespace dfs {
 
-enum class PoolId : uint32_t {};
-inline constexpr PoolId kDefaultPool{0};
+struct PoolSettings {
+  uint8_t replicas = 0;  // the cluster's count; 0 is auto: 1, and 2 once two stores have registered
+  bool usesClasses = false;
+  std::vector<StoragePolicy> policies = {};  // that directories have
+  bool operator==(const PoolSettings&) const = default;
+};
 
 class Pool {
  public:
-  Pool(const View& view, uint8_t replicas, PoolId id = kDefaultPool, size_t poolCount = 1);
-  // `replicas` 0 is auto: 1, and 2 once two stores have registered.
+  Pool(const View& view, uint8_t clusterReplicas, PoolId id = {});
 
+  PoolId id() const { return id_; }
   uint8_t replicas() const { return replicas_; }
   uint32_t width() const { return width_; }
-  // The members of a new chain: fewer than replicas() while there are fewer stores.
-  uint8_t replicasFor(const ChainInfo& chain) const;
-  // The count to which healing brings one of its chains. Auto never lowers it.
+  // The members of a new chain: fewer than replicas() while its class has fewer stores.
 
-  bool owns(ChainId chain) const { return chain.value % poolCount_ == index_; }
-  ChainId chainIdAfter(ChainId last) const;  // the next one that it owns
+  bool owns(const ChainInfo& chain) const { return chain.pool == id_; }
   bool prefers(const ChainInfo& chain) const;
   // For new blocks: the chain is its own, and has its replica count and its width.
 
  private:
-  size_t index_, poolCount_;
-  bool isAuto_;
+  PoolId id_;
   uint8_t replicas_;
   uint32_t width_;
 };
 
 class Pools {
  public:
-  Pools(const View& view, const std::vector<uint8_t>& replicas);
-  // One pool for each count, in the order of their ids. REQUIRES: there is at least one.
+  struct Domains {
+    size_t stores = 0, hosts = 0, zones = 0;
+  };
 
-  const Pool& operator[](PoolId id) const { return pools_.at(static_cast<size_t>(id)); }
-  const Pool& of(ChainId chain) const { return pools_[chain.value % pools_.size()]; }
-  auto begin() const { return pools_.begin(); }
-  auto end() const { return pools_.end(); }
+  Pools(const View& view, PoolSettings settings);
+
+  const PoolSettings& settings() const { return settings_; }
+  Pools withClasses() const;
+  uint8_t replicas(uint8_t wanted = 0) const { return wanted == 0 ? clusterReplicas_ : wanted; }
+  uint8_t replicasFor(const ChainInfo& chain) const;
+  // The count to which healing brings it. Auto never lowers it.
+
+  std::vector<PoolId> of(StoragePolicy policy) const;
+  // Where its new blocks go: one pool, or for class auto that of the SSDs and that of the hard disks.
+  std::vector<PoolId> inUse() const;          // of all policies, each once; the default's first
+  bool isCountInUse(uint8_t replicas) const;  // of a PoolId
+  bool awaitsClass(
+      const ChainInfo& chain) const;  // it serves, and has none though its count uses classes
+
+  const Domains& domains(StorageClass storageClass) const {
+    // Stores that are away count; those that leave do not.
+    return domains_[static_cast<size_t>(storageClass)];
+  }
+  bool suffices(StorageClass storageClass, uint8_t replicas) const;
+  // Its stores can keep so many replicas as far apart as all stores can (H1).
 
  private:
-  std::vector<Pool> pools_;
+  bool splits(uint8_t wanted) const;
+
+  PoolSettings settings_;
+  uint8_t clusterReplicas_;
+  std::array<Domains, 3> domains_;
 };
 
 }  // namespace dfs

@@ -21,12 +21,12 @@ TEST(Registry, ServesOnlyWhenTheExpectedDaemonsAreIn) {
   EXPECT_EQ(t.enroll(1), Errno::OK);
   t.run(1000);
   EXPECT_FALSE(t.cluster->ready());
-  EXPECT_EQ(t.cluster->place(kDefaultPool, 4).err(), Errno::AGAIN);
+  EXPECT_EQ(t.cluster->place({}, FileSize::LARGE, 4).err(), Errno::AGAIN);
   EXPECT_TRUE(t.says("FEW_STORES"));
   EXPECT_EQ(t.enroll(2), Errno::OK);
   t.cluster->whenReady().wait(t.world.scope);
   EXPECT_EQ(t.state.now.chains.size(), kChainsPerNode);
-  auto places = t.cluster->place(kDefaultPool, 1000);
+  auto places = t.cluster->place({}, FileSize::LARGE, 1000);
   uint32_t sum = 0;
   for (auto& [chain, blocks] : *places) sum += blocks;
   EXPECT_EQ(sum, 1000u);

@@ -1,5 +1,7 @@
 #include "nameserver/cluster/step_context.h"
 
+#include "common/cluster/versions.h"
+
 #include <algorithm>
 
 namespace dfs {
@@ -36,10 +38,17 @@ Task<Errno> StepContext::putNode(const NodeInfo& node) {
   return proposeForErrno(proposer, kj::mv(message));
 }
 
-Task<Errno> StepContext::putReplicas(uint8_t replicas) {
+Task<Errno> StepContext::putPoolSettings(uint8_t replicas, bool useClasses) {
   auto message = proposer.command();
-  message->getRoot<schema::Command>().getDo().initPutChains().setReplicas(replicas);
+  auto put = message->getRoot<schema::Command>().getDo().initPutChains();
+  put.setReplicas(replicas);
+  put.setUseClasses(useClasses);
   return proposeForErrno(proposer, kj::mv(message));
+}
+
+StorageClass StepContext::classToRecord(StorageClass recorded, StorageClass reported) const {
+  bool isFirst = recorded == StorageClass::ANY && reported <= StorageClass::HDD;
+  return isFirst && supports(view.format, Feature::STORAGE_CLASSES) ? reported : recorded;
 }
 
 }  // namespace dfs

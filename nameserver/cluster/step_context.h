@@ -27,7 +27,9 @@ struct StepContext {
 
   // After these the caller refreshes the view.
   Task<Errno> putNode(const NodeInfo& node);
-  Task<Errno> putReplicas(uint8_t replicas);  // of the default pool
+  Task<Errno> putPoolSettings(uint8_t replicas, bool useClasses);  // 0, false: unchanged
+
+  StorageClass classToRecord(StorageClass recorded, StorageClass reported) const;  // J1
 };
 
 }  // namespace dfs

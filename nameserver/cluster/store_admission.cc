@@ -111,6 +111,7 @@ Task<void> StoreAdmission::addNewStores() {
     auto& node = fresh.emplace_back(pending.node);
     node.id = NodeId();
     node.online = true;
+    node.storageClass = c_.classToRecord(StorageClass::ANY, node.storageClass);
     node.role =
         c_.view.chains.empty() ? NodeRole() : NodeRole{Duty::FILLING, c_.clock.wallTime().sec};
   }
@@ -171,6 +172,7 @@ Task<void> StoreAdmission::finishBatch() {
       auto node = pending.node;
       node.id = known->id;
       node.role = known->role;
+      node.storageClass = c_.classToRecord(known->storageClass, node.storageClass);
       node.online = true;
       if (node != *known) {
         answer.err = co_await c_.putNode(node);
@@ -180,6 +182,7 @@ Task<void> StoreAdmission::finishBatch() {
         answer.id = node.id;
         answer.registration = c_.registry.admit(node.id, pending.space, kj::mv(pending.control));
         noteDisk(node.id, pending.disk);
+        c_.registry.liveness(node.id).reportedClass = pending.node.storageClass;
         KJ_LOG(INFO, "a storage daemon has registered", node.name, addressText(node),
                node.incarnation);
       } else {

@@ -22,7 +22,7 @@ Task<void> StoreCommands::executeQueued() {
     auto plan = planAdminCommand(command, c_.view, c_.publisher.pools(), c_.registry,
                                  c_.clock.wallTime().sec);
     auto reply = plan.reply;
-    if ((plan.node || plan.replicas != 0) && !command.planOnly) {
+    if ((plan.node || plan.replicas != 0 || plan.useClasses) && !command.planOnly) {
       KJ_LOG(WARNING, "by an administrator's command", reply.text);
       auto err = co_await write(kj::mv(plan));
       KJ_REQUIRE(err == Errno::OK, "an administrator's command could not be written", nameOf(err));
@@ -44,8 +44,8 @@ Task<Errno> StoreCommands::write(AdminPlan plan) {
     if (err == Errno::OK) err = co_await c_.putChains(kj::mv(plan.chains), plan.losesData);
     if (err == Errno::OK && leaves) err = co_await c_.putNode(*plan.node);
   } else {
-    // Only the count is recorded. Healing fits the chains to it, also after a restart.
-    err = co_await c_.putReplicas(plan.replicas);
+    // Only the setting is recorded. Healing fits the chains to it, also after a restart.
+    err = co_await c_.putPoolSettings(plan.replicas, plan.useClasses);
   }
   c_.publisher.refresh();
   co_return err;

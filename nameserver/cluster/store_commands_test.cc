@@ -38,7 +38,7 @@ TEST(StoreCommands, SettingTheCurrentReplicaCountEndsAuto) {
   CommandedCluster t;
   EXPECT_EQ(t.execute({{}, CommandedCluster::Order::SET_REPLICAS, 0, false, false, 2}).err,
             Errno::OK);
-  EXPECT_EQ(t.state.replicas[0], 2);
+  EXPECT_EQ(t.state.settings.replicas, 2);
 }
 
 TEST(HealingDriver, MaintenanceEndsByItself) {

@@ -53,6 +53,7 @@ struct StoreLiveness {
   uint64_t viewSettled = 0;
   uint64_t outAt = 0;  // the view by which a daemon that is gone had left its chains; 0: not yet
   StoreSpace space;
+  StorageClass reportedClass = StorageClass::ANY;
   std::string broken;
   schema::Registration::Activity activity = {};
   std::map<BlockId, bool> bad;  // corrupt replicas; true: no other replica is good

@@ -31,4 +31,10 @@ struct StoreSummary {
 };
 using StoreSummaries = std::map<NodeId, StoreSummary>;  // of every node of the view
 
+inline uint64_t bytesOf(const ChainInfo& chain, const StoreSummaries& stores) {
+  uint64_t most = 0;
+  for (auto& m : chain.members) most = std::max(most, stores.at(m.node).heldOf(chain.id));
+  return most;
+}
+
 }  // namespace dfs

@@ -6,9 +6,19 @@ namespace dfs {
 
 void ViewPublisher::refresh() {
   if (state_.viewVersion() == view_.version) return;
-  if (changes_.advance(view_, state_.changedView())) trigger.schedule();
+  bool changed = changes_.advance(view_, state_.changedView());
+  if (auto settings = state_.poolSettings(); changed || settings != settings_) {
+    settings_ = kj::mv(settings);
+    pools_.reset();
+    trigger.schedule();
+  }
   viewWaiters_.reached(view_.version);
   if (ready()) readyWaiters_.reached(0);
+}
+
+const Pools& ViewPublisher::pools() {
+  if (!pools_) pools_.emplace(view_, settings_);
+  return *pools_;
 }
 
 void ViewPublisher::write(uint64_t base, Audience audience, schema::View::Builder b) {

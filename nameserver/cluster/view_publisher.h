@@ -21,8 +21,9 @@ class ViewPublisher {
   KJ_DISALLOW_COPY(ViewPublisher);
 
   const View& view() const { return view_; }
-  Pools pools() const { return {view_, state_.poolReplicas()}; }
-  void refresh();  // from the replicated state; schedules a step if stores or chains have changed
+  const Pools& pools();  // of view(); until the next refresh()
+  void
+  refresh();  // from the replicated state; schedules a step if stores, chains or pools have changed
 
   // These refresh first, and are as in Cluster.
   void write(uint64_t base, Audience audience, schema::View::Builder b);
@@ -40,6 +41,8 @@ class ViewPublisher {
   ClusterState& state_;
   const StoreRegistry& registry_;
   View view_;
+  PoolSettings settings_ = state_.poolSettings();
+  std::optional<Pools> pools_;
   ViewChanges changes_;
   Waiters viewWaiters_, fenceWaiters_, readyWaiters_;
 };

@@ -2,6 +2,7 @@
 // newer than what stands.
 
 #include "common/base/limits.h"
+#include "common/cluster/versions.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/stored_versions.h"
 
@@ -52,6 +53,8 @@ bool wellFormed(Store& store, schema::Chain::Reader r) {
 Errno applyPutNode(Context& c, schema::Node::Reader r, Answer& out) {
   if (!wellFormed(r)) return Errno::INVAL;
   auto node = fromWire(r);
+  if (!c.store.supports(Feature::STORAGE_CLASSES)) node.storageClass = StorageClass::ANY;
+  if (node.storageClass > StorageClass::HDD) return Errno::INVAL;
   auto known = nodeOfStore(c.store, node.uuid);
   if (node.id && node.id != known) return Errno::INVAL;  // a store keeps its id, an id its store
   node.id = known;
@@ -70,12 +73,16 @@ Errno applyPutNode(Context& c, schema::Node::Reader r, Answer& out) {
 }
 
 Errno applyPutChains(Context& c, schema::PutChains::Reader r) {
-  if (r.getChains().size() == 0 && r.getReplicas() == 0) return Errno::INVAL;
+  bool hasPools = c.store.supports(Feature::STORAGE_CLASSES);
+  bool usesClasses = hasPools && r.getUseClasses();
+  if (r.getChains().size() == 0 && r.getReplicas() == 0 && !usesClasses) return Errno::INVAL;
   if (r.getChains().size() > kChainsPerPutMax || r.getReplicas() > kReplicasMax)
     return Errno::INVAL;
   std::set<uint32_t> ids;
   for (auto chain : r.getChains()) {
     if (!wellFormed(c.store, chain)) return Errno::INVAL;
+    if (hasPools && !StoragePolicy{chain.getPoolClass(), chain.getPoolReplicas()}.isValid())
+      return Errno::INVAL;
     if (!ids.insert(chain.getId()).second) return Errno::INVAL;
   }
   for (auto chain : r.getChains()) {
@@ -85,9 +92,12 @@ Errno applyPutChains(Context& c, schema::PutChains::Reader r) {
     }
   }
 
-  for (auto chain : r.getChains()) {
-    c.store.put(Table::CHAIN, key(chain.getId()), encodeChain(fromWire(chain)));
+  for (auto wire : r.getChains()) {
+    auto chain = fromWire(wire);
+    if (!hasPools) chain.pool = {};
+    c.store.put(Table::CHAIN, key(chain.id.value), encodeChain(chain));
   }
+  if (usesClasses) c.store.put(Table::META, key(MetaKey::USES_CLASSES), encodeMark());
   if (r.getReplicas() != 0) {
     KJ_IF_MAYBE(cluster, c.store.cluster()) {
       cluster->replicas = r.getReplicas();

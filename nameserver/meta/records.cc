@@ -12,6 +12,8 @@ namespace {
 
 constexpr uint8_t kNodeWithRole = 2;
 constexpr uint8_t kNodeWithMachine = 3;
+constexpr uint8_t kNodeWithClass = 4;
+constexpr uint8_t kChainWithPool = 2;
 constexpr uint8_t kSessionWithMachine = 2;
 constexpr uint8_t kWithPast = 2;  // of inodes and entries
 constexpr uint8_t kWithGrace = 3;
@@ -326,8 +328,10 @@ bool isUnnamedMark(Bytes value) {
 }
 
 RecordBytes encodeNode(const NodeInfo& node) {
-  bool plain = node.zone.empty() && node.role == NodeRole() && !node.machine;
-  Writer w(plain ? kVersion : node.machine ? kNodeWithMachine : kNodeWithRole);
+  bool hasClass = node.storageClass != StorageClass::ANY;
+  bool plain = node.zone.empty() && node.role == NodeRole() && !node.machine && !hasClass;
+  auto version = hasClass ? kNodeWithClass : node.machine ? kNodeWithMachine : kNodeWithRole;
+  Writer w(plain ? kVersion : version);
   w.u64(node.uuid.high).u64(node.uuid.low).u64(node.incarnation).u64(node.since);
   w.u8(node.online ? 1 : 0).text(node.host).text(node.name).text(node.http);
   w.u16(static_cast<uint16_t>(node.addresses.size()));
@@ -339,12 +343,13 @@ RecordBytes encodeNode(const NodeInfo& node) {
       .u64(static_cast<uint64_t>(role.sinceSec))
       .u64(role.bytes);
   w.u64(static_cast<uint64_t>(role.maintainedUntilSec));
-  if (node.machine) w.u64(node.machine.high).u64(node.machine.low);
+  if (version >= kNodeWithMachine) w.u64(node.machine.high).u64(node.machine.low);
+  if (hasClass) w.u8(static_cast<uint8_t>(node.storageClass));
   return w.done();
 }
 
 NodeInfo decodeNode(NodeId id, Bytes value) {
-  Reader r(value, kNodeWithMachine);
+  Reader r(value, kNodeWithClass);
   NodeInfo node;
   node.id = id;
   node.uuid.high = r.u64();
@@ -362,23 +367,26 @@ NodeInfo decodeNode(NodeId id, Bytes value) {
     node.role = {static_cast<Duty>(r.u8()), static_cast<int64_t>(r.u64()), r.u64(),
                  static_cast<int64_t>(r.u64())};
   }
-  if (value[0] == kNodeWithMachine) node.machine = {r.u64(), r.u64()};
+  if (value[0] >= kNodeWithMachine) node.machine = {r.u64(), r.u64()};
+  if (value[0] >= kNodeWithClass) node.storageClass = static_cast<StorageClass>(r.u8());
   r.end();
   return node;
 }
 
 RecordBytes encodeChain(const ChainInfo& chain) {
-  Writer w;
+  bool hasPool = chain.pool != PoolId();
+  Writer w(hasPool ? kChainWithPool : kVersion);
   w.u64(chain.epoch).u8(chain.replicas).u16(static_cast<uint16_t>(chain.members.size()));
   for (auto& m : chain.members) {
     w.u32(static_cast<uint32_t>(m.node.value)).u16(static_cast<uint16_t>(m.state));
     w.u64(m.servedFrom);
   }
+  if (hasPool) w.u8(static_cast<uint8_t>(chain.pool.storageClass)).u8(chain.pool.replicas);
   return w.done();
 }
 
 ChainInfo decodeChain(ChainId id, Bytes value) {
-  Reader r(value);
+  Reader r(value, kChainWithPool);
   ChainInfo chain;
   chain.id = id;
   chain.epoch = r.u64();
@@ -386,6 +394,7 @@ ChainInfo decodeChain(ChainId id, Bytes value) {
   auto members = r.u16();
   for (uint16_t i = 0; i < members; ++i)
     chain.members.push_back({NodeId(r.u32()), static_cast<MemberState>(r.u16()), r.u64()});
+  if (value[0] >= kChainWithPool) chain.pool = {static_cast<StorageClass>(r.u8()), r.u8()};
   r.end();
   return chain;
 }

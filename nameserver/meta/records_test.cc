@@ -146,6 +146,20 @@ TEST(Records, NodesAndChainsComeBackAsTheyWere) {
             "010200000000000000030100040000000100"
             "0500000000000000");
   EXPECT_EQ(decodeChain(ChainId(1), Bytes(bytes.data(), bytes.size())), chain);
+  chain.pool = {StorageClass::SSD, 3};
+  bytes = encodeChain(chain);
+  EXPECT_EQ(hex(bytes),
+            "020200000000000000030100040000000100"
+            "05000000000000000103");
+  EXPECT_EQ(decodeChain(ChainId(1), Bytes(bytes.data(), bytes.size())), chain);
+  node.storageClass = StorageClass::HDD;
+  bytes = encodeNode(node);
+  EXPECT_EQ(hex(bytes),
+            "040100000000000000020000000000000003000000000000000400000000000000"
+            "0101006801006e0100770200010061010062"
+            "01007a02050000000000000006000000000000000700000000000000"
+            "0000000000000000000000000000000002");
+  EXPECT_EQ(decodeNode(NodeId(1), Bytes(bytes.data(), bytes.size())), node);
 }
 
 TEST(Records, OfAnotherVersionOrLengthAreNotRead) {

@@ -1,6 +1,7 @@
-// placement_bench [DISKS]: a real name server in virtual time, and stores that only speak the
+// placement_bench [DISKS [hybrid]]: a real name server in virtual time, and stores that only speak the
 // registry's protocol. For each phase it prints the leader's longest step: the CPU time between two
 // polls of the event loop. That includes the stores' own work, which is small.
+// hybrid: every fifth disk becomes an SSD while the cluster is half full, so that all chains get a class.
 
 #include "tests/sim/sim_cluster.h"
 
@@ -148,12 +149,13 @@ class PlacementBench {
     while (stores_.size() < disks) addStore();
   }
 
-  void run() {
+  void run(bool isHybrid) {
     phase("all join", 15);
     chainBytes_ = kDiskBytes / 4 * stores_.size() / leader().view().chains.size();
     phase("half full, at rest", 2);
     cluster_.startClient(0);
     phase("a session begins", 1);
+    if (isHybrid) makeHybrid();
     requests();
     stores_[17].stop();
     addStore();
@@ -179,6 +181,17 @@ class PlacementBench {
   void startLeader() {
     cluster_.startNames();
     KJ_REQUIRE(cluster_.passUntil([this]() { return cluster_.leader().has_value(); }, 10'000));
+  }
+
+  void makeHybrid() {
+    kj::Vector<kj::Promise<AdminReply>> orders;
+    for (uint64_t id = 1; id <= stores_.size(); id += 5) {
+      orders.add(leader().execute({.node = NodeId(id),
+                                   .what = schema::Admin::Order::SET_CLASS,
+                                   .storageClass = StorageClass::SSD}));
+    }
+    phase("classes take effect", 10);
+    for (auto& order : orders) KJ_REQUIRE(cluster_.world.wait(kj::mv(order)).err == Errno::OK);
   }
 
   void phase(const char* name, uint64_t seconds) {
@@ -211,8 +224,8 @@ class PlacementBench {
       (void)request();
       printf("  %-22s %5.1f ms\n", name, cpuMs() - beganMs);
     };
-    timed("placing 256 blocks", [this]() { return leader().place(kDefaultPool, 256); });
-    timed("statfs", [this]() { return leader().space(kDefaultPool); });
+    timed("placing 256 blocks", [this]() { return leader().place({}, FileSize::LARGE, 256); });
+    timed("statfs", [this]() { return leader().space({}); });
     timed("HTTP /status", [this]() { return cluster_.name(0).statusJson(); });
     kj::Promise<std::string> status = cluster_.status();
     phase("  dfs status", 1);
@@ -230,8 +243,8 @@ class PlacementBench {
 int main(int argc, char** argv) {
   auto disks = argc > 1 ? strtoul(argv[1], nullptr, 10) : 1000;
   if (disks < 50 || disks >= dfs::kStoresMax) {
-    (void)fputs("usage: placement_bench [DISKS], from 50 to 1023\n", stderr);
+    (void)fputs("usage: placement_bench [DISKS [hybrid]], from 50 to 1023\n", stderr);
     return 2;
   }
-  dfs::PlacementBench(disks).run();
+  dfs::PlacementBench(disks).run(argc > 2 && std::string_view(argv[2]) == "hybrid");
 }

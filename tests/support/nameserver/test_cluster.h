@@ -13,7 +13,7 @@ namespace dfs::cluster_test {
 struct FakeState final : public ClusterState, public Replicator {
   // Applies at once what the module proposes.
   View now;
-  std::vector<uint8_t> replicas{0};  // of each pool
+  PoolSettings settings;
   bool leads = true;
   bool confirmsHang = false;
   bool proposalsFail = false;
@@ -37,9 +37,9 @@ struct FakeState final : public ClusterState, public Replicator {
     now.cluster = {1, 2};
   }
   kj::Maybe<ClusterInfo> cluster() override {
-    return ClusterInfo{now.cluster, replicas[0], 4 << 20};
+    return ClusterInfo{now.cluster, settings.replicas, 4 << 20};
   }
-  std::vector<uint8_t> poolReplicas() override { return replicas; }
+  PoolSettings poolSettings() override { return settings; }
   bool knows(const Moment& heard) override { return heard.index <= 100; }
   Moment moment() override { return {leap, 1, 11, 100}; }
   uint64_t viewVersion() override { return now.version; }
@@ -87,7 +87,8 @@ struct FakeState final : public ClusterState, public Replicator {
         KJ_REQUIRE(chain.epoch > now.chains[chain.id].epoch);
         now.chains[chain.id] = chain;
       }
-      if (auto count = c.getPutChains().getReplicas()) replicas[0] = count;
+      if (auto count = c.getPutChains().getReplicas()) settings.replicas = count;
+      settings.usesClasses = settings.usesClasses || c.getPutChains().getUseClasses();
       now.version += 1;
       putChains += 1;
     } else if (c.isReclaimed()) {
@@ -125,6 +126,7 @@ struct Daemon {
   uint64_t since = 77;
   uint64_t clusterHigh = 0;
   std::string address, host;
+  StorageClass storageClass = StorageClass::ANY;
   uint64_t freeMib = 1000;
   std::string broken;
   kj::Maybe<std::map<uint64_t, bool>>
@@ -218,6 +220,7 @@ struct TestCluster {
     node.setHost(d.host.empty() ? "host" + std::to_string(n) : d.host);
     node.initAddresses(1).set(0, d.address.c_str());
     node.setIncarnation(d.incarnation);
+    node.setStorageClass(d.storageClass);
     request.initCluster().setHigh(d.clusterHigh);
     request.setSince(d.since);
     auto saw = request.initDiskSaw(static_cast<uint32_t>(d.diskSaw.size()));
