@@ -11,12 +11,16 @@
 
 namespace dfs {
 
+bool mayCopyAgain(Errno err) {
+  return err == kFileChanged || err == Errno::X_DEV;
+}
+
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today) {
   return vfs.past().origin(inSnapshot.ino) == today.ino && inSnapshot.ctime == today.ctime &&
          inSnapshot.mtime == today.mtime && inSnapshot.size == today.size;
 }
 
-bool Copier::Links::keepRightsOf(const Attr& old) const {
+bool Copier::Linkable::keepsRightsOf(const Attr& old) const {
   if (old.ino == replaced || old.kind != schema::Kind::FILE) return true;
   return old.uid == copy.uid && old.gid == copy.gid && old.mode == copy.mode && !old.xattrs &&
          !copy.xattrs;
@@ -120,8 +124,11 @@ Task<Errno> Copier::directory(HeldInode from, Spot to, std::string path) {
     if (!made.ok()) co_return made.err();
     to.inode = *made;
   }
-  if (options_.restores && identity(*from) != (*to.inode)->ino)
-    observer_.replacesDirectory({path, (*to.inode)->ino, identity(*from), from->btime});
+  if (options_.restores && identity(*from) != (*to.inode)->ino) {
+    Successor successor{path, (*to.inode)->ino, identity(*from), from->btime};
+    observer_.replacesDirectory(successor);
+    co_await observer_.beforeFilling(successor);
+  }
   auto visit = [this, &to](const TreeEntry& entry, const std::string& inner) {
     return into(*to.inode, entry, inner);
   };
@@ -150,26 +157,29 @@ Task<Errno> Copier::fileOrLink(HeldInode from, Spot to) {
   Links single;
   auto& links = mayBeLinked && (options_.restores || !to.inode) ? links_[identity(*from)] : single;
   auto turn = co_await links.turn.alone();
-  if (links.copy.ino && (!to.inode || links.keepRightsOf(**to.inode))) {
+  bool isFirst = true;  // on its side of the borders of quotas and policies
+  for (auto& one : links.copies) {
+    if (to.inode && !one.keepsRightsOf(**to.inode)) {
+      isFirst = false;
+      continue;
+    }
     auto err = co_await mayTake(tree_, to, ifTaken(*from, to));
     if (err != Errno::OK) co_return err;
     auto link = [&](const std::string& name) {
-      return vfs_.link(links.copy.ino, to.directory->ino, name, tree_.caller());
+      return vfs_.link(one.copy.ino, to.directory->ino, name, tree_.caller());
     };
     auto linked = co_await makeInPlace(tree_, to, link);
     if (linked.ok()) observer_.copied(from->size);
-    co_return linked.err();
+    if (linked.err() != Errno::X_DEV) co_return linked.err();
   }
   auto made = co_await file(from, to);
-  for (uint32_t tries = 1; made.err() == kFileChanged && tries < kVersionTries; ++tries) {
+  for (uint32_t tries = 1; mayCopyAgain(made.err()) && tries < kVersionTries; ++tries) {
     auto newer = co_await tree_.refreshed(from);
     if (!newer.ok()) co_return newer.err();
     made = co_await file(*newer, to);
   }
-  if (made.ok() && !links.copy.ino) {
-    links.copy = *made;
-    if (to.inode) links.replaced = (*to.inode)->ino;
-  }
+  if (made.ok() && isFirst)
+    links.copies.push_back({*made, to.inode ? (*to.inode)->ino : InodeId()});
   co_return made.err();
 }
 

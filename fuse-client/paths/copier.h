@@ -12,6 +12,9 @@
 
 namespace dfs {
 
+bool mayCopyAgain(Errno err);
+// Of a file: its source has changed meanwhile, or the storage policy of its directory has.
+
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today);
 // The same inode, with the same contents and attributes.
 
@@ -32,11 +35,14 @@ class Copier {
   Task<Errno> settle(Attr from, Attr made);
 
  private:
+  struct Linkable {
+    Attr copy;
+    InodeId replaced;                           // by the copy
+    bool keepsRightsOf(const Attr& old) const;  // whether a link to the copy may replace that
+  };
   struct Links {
     FifoLock turn;
-    Attr copy;
-    InodeId replaced;                          // by the copy
-    bool keepRightsOf(const Attr& old) const;  // whether a link to the copy may replace that
+    std::vector<Linkable> copies;
   };
 
   Task<Errno> into(HeldInode target, TreeEntry entry, std::string path);

@@ -161,6 +161,17 @@ Task<Outcome<bool>> hasAttributesOf(Tree& tree, Attr from, Attr to) {
   co_return *wanted == *present;
 }
 
+Task<Outcome<HeldInode>> madeWritable(Tree& tree, HeldInode directory) {
+  auto uid = tree.caller().uid;
+  SetAttr set;
+  set.mode = true;
+  set.to.mode = directory->mode | S_IRWXU;
+  if (uid == 0 || uid != directory->uid || set.to.mode == directory->mode) co_return directory;
+  auto attr = co_await tree.vfs().setattr(directory->ino, set, nullptr, tree.caller());
+  if (!attr.ok()) co_return attr.err();
+  co_return directory.with(*attr);
+}
+
 Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode) {
   auto now = co_await tree.vfs().getattr(ino);
   if (!now.ok()) co_return now.err();

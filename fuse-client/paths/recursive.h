@@ -32,6 +32,8 @@ class TreeObserver {
   virtual void kept(const std::string& /*path*/) {}    // by a rollback that might not get it back
   virtual void planned(uint64_t /*entries*/) {}        // so many are going to be done or pruned
   virtual void replacesDirectory(const Successor&) {}
+  virtual kj::Promise<void> beforeFilling(const Successor&) { return kj::READY_NOW; }
+  // A restore waits for this before it puts anything into such a directory. It may be repeated.
   virtual void failed(const std::string& /*path*/, Errno) {}
 };
 
@@ -42,7 +44,7 @@ Task<Errno> removeTree(Tree& tree, Spot spot, TreeObserver& observer,
                        uint32_t depthMax = kTreeDepthMax);
 // A file, or a directory with all that is in it. depthMax: at most kTreeDepthMax, or
 // kAnyDepth. With that, deeper directories are first renamed into the top one, so memory stays
-// bounded; they are there if the removal ends early.
+// bounded, unless a border is in the way; they are there if the removal ends early.
 
 Task<Errno> purgeTree(Tree& tree, Spot spot);
 // The same for a tree that only the caller changes, and all of which it may list: at any depth, as

@@ -58,7 +58,10 @@ class TreeRemover {
     }
     if (levels_.size() >= options_.depthMax) co_return Errno::NAME_TOO_LONG;
     if (levels_.size() >= kTreeDepthMax) {
-      if (!options_.isStrict) co_return co_await moveUp(kj::mv(spot));
+      if (!options_.isStrict) {
+        auto err = co_await moveUp(spot);
+        if (err != Errno::X_DEV) co_return err;  // else it lies behind a border, and is entered
+      }
       path.clear();  // or memory would grow quadratically
     }
     levels_.push_back({kj::mv(spot), path, DirectoryReader(tree_, inode), descent_.errors()});

@@ -104,8 +104,9 @@ Task<Outcome<HeldInode>> Restorer::revive(std::string source, Spot spot, std::st
   if (!made.ok()) co_return made.err();
   made_.push_back({path, *like, *made});
   for (auto at = source.size(); at < from_.size(); ++at) path += from_[at] == '/' ? "/.." : "";
-  observer_.replacesDirectory(
-      {path, (*made)->ino, tree_.vfs().past().origin((*like)->ino), (*like)->btime});
+  Successor successor{path, (*made)->ino, tree_.vfs().past().origin((*like)->ino), (*like)->btime};
+  observer_.replacesDirectory(successor);
+  co_await observer_.beforeFilling(successor);
   co_return kj::mv(made);
 }
 

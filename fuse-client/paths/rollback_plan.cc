@@ -3,6 +3,7 @@
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/likeness.h"
 #include "fuse-client/paths/new_file.h"
+#include "fuse-client/paths/policy_border.h"
 #include "fuse-client/paths/restore_target.h"
 #include "fuse-client/paths/snapshot_fit.h"
 #include "fuse-client/paths/snapshot_match.h"
@@ -38,11 +39,13 @@ class RollbackPlanner {
     bool protectsOthers = false;  // by its sticky bit
     bool certain = true;          // dropUnsafe() will not drop its step
     InodeId quota = {};
+    StoragePolicy policy = {};
   };
   using Entries = std::map<std::string, Present>;
 
   Task<Errno> checkTarget(HeldInode from, HeldInode to);
   Task<Errno> checkQuotas(HeldInode from, HeldInode to);
+  Task<Errno> readPolicies(InodeId top);
   Task<Errno> compare(RollbackStep& into, Parent parent, TreeEntry from, Present today,
                       std::string path);
   Task<Errno> compareDirectory(RollbackStep& into, Parent parent, RollbackStep step, HeldInode from,
@@ -77,6 +80,7 @@ class RollbackPlanner {
   Descent& descent_;
   TreeObserver& observer_;
   RollbackPlan plan_;
+  OwnPolicies policies_;         // in the target; if there are any, also the top's inherited one
   std::set<InodeId> quotas_;     // in the target
   bool hasLimits_ = false;       // these, or default quotas
   std::set<InodeId> claimed_;    // matching files that have several names today
@@ -104,8 +108,10 @@ Task<Outcome<RollbackPlanner::Entries>> RollbackPlanner::list(HeldInode director
 
 Task<RollbackPlanner::Parent> RollbackPlanner::asParent(HeldInode directory, Parent above) {
   auto err = co_await tree_.may(*opened(directory), kToWrite | kToSearch);
+  auto own = policies_.find(directory->ino);
   co_return Parent{err == Errno::OK, !owns(*directory) && (directory->mode & S_ISVTX) != 0,
-                   above.certain, quotas_.contains(directory->ino) ? directory->ino : above.quota};
+                   above.certain, quotas_.contains(directory->ino) ? directory->ino : above.quota,
+                   own == policies_.end() ? above.policy : own->second};
 }
 
 Task<Removal> RollbackPlanner::removalOf(Parent parent, TreeEntry entry, std::string path) {
@@ -187,7 +193,7 @@ Task<Errno> RollbackPlanner::compare(RollbackStep& into, Parent parent, TreeEntr
   auto origin = vfs_.past().origin(old->ino);
   RollbackStep step{.name = from.name,
                     .isDirectory = old.isDirectory(),
-                    .group = {parent.quota, origin},
+                    .group = {parent.quota, parent.policy, origin},
                     .created = old->btime};
   if (today && old.isDirectory() && today->isDirectory() &&
       (path.empty() || mayReuse(*old, **today)))
@@ -223,9 +229,9 @@ Task<Errno> RollbackPlanner::compare(RollbackStep& into, Parent parent, TreeEntr
 
 Task<Errno> RollbackPlanner::compareDirectory(RollbackStep& into, Parent parent, RollbackStep step,
                                               HeldInode from, Present today, std::string path) {
-  auto origin = step.group.second;
+  auto origin = step.group.origin;
   if (!today || (*today)->ino != origin) misplaced_.insert(origin);
-  Parent self{.certain = parent.certain, .quota = parent.quota};
+  Parent self{.certain = parent.certain, .quota = parent.quota, .policy = parent.policy};
   Outcome<Entries> entries = Entries();
   bool timeDiffers = false;
   if (today) {
@@ -254,7 +260,7 @@ Task<Errno> RollbackPlanner::compareDirectory(RollbackStep& into, Parent parent,
 Task<Errno> RollbackPlanner::compareEntries(RollbackStep& step, Parent self, HeldInode from,
                                             Entries today, std::string path) {
   // By a listing, which fails if the snapshot is removed meanwhile; to lookups it would seem empty.
-  bool isRoot = step.present == kRootInode || step.group.second == kRootInode;
+  bool isRoot = step.present == kRootInode || step.group.origin == kRootInode;
   std::string gatewayState = isRoot ? ".dfs" : "";
   today.erase(gatewayState);
   auto visit = [this, &step, self, &today, &gatewayState](
@@ -350,10 +356,20 @@ Task<Errno> RollbackPlanner::checkQuotas(HeldInode from, HeldInode to) {
   co_return co_await checkSnapshotFits(tree_, from, to);
 }
 
+Task<Errno> RollbackPlanner::readPolicies(InodeId top) {
+  auto own = co_await ownPoliciesWithin(tree_, top);
+  if (!own.ok() || own->empty()) co_return own.err();
+  policies_ = kj::mv(*own);
+  auto ofTop = co_await vfs_.policies().nearest(top);
+  if (ofTop.ok()) policies_[top] = ofTop->policy;
+  co_return ofTop.err();
+}
+
 Task<Outcome<RollbackPlan>> RollbackPlanner::run(HeldInode from, Present to) {
   if (!from.isDirectory()) co_return Errno::NOT_DIR;
   if (to) {
     auto err = co_await checkTarget(from, *to);
+    if (err == Errno::OK) err = co_await readPolicies((*to)->ino);
     if (err != Errno::OK) co_return err;
     auto quotas = co_await vfs_.quotas().listWithDefaults((*to)->ino, tree_.caller());
     if (!quotas.ok()) co_return quotas.err();

@@ -11,6 +11,7 @@
 //   4. Root does not remove a directory that was elsewhere when the snapshot was taken, unless it
 //      belongs to the owner of the tree.
 
+#include "common/base/storage_policy.h"
 #include "fuse-client/paths/descent.h"
 
 #include <map>
@@ -27,7 +28,13 @@ struct Removal {
   std::vector<Removal> entries = {};
 };
 
-using LinkGroup = std::pair<InodeId, InodeId>;  // nearest quota, inode in the snapshot
+struct LinkGroup {
+  // Names that can share an inode.
+  InodeId quota;  // the nearest
+  StoragePolicy policy;
+  InodeId origin;  // the inode in the snapshot
+  auto operator<=>(const LinkGroup&) const = default;
+};
 
 struct RollbackStep {
   // An entry of the snapshot that is restored, or a directory on the way to changes.
@@ -45,9 +52,9 @@ struct RollbackStep {
 };
 
 struct RollbackPlan {
-  std::optional<RollbackStep> top;           // none: there is nothing to do
-  std::map<LinkGroup, InodeId> linkTargets;  // matching files that had several names
-  bool complete = true;                      // the result will equal the snapshot
+  std::optional<RollbackStep> top;                // none: there is nothing to do
+  std::multimap<LinkGroup, InodeId> linkTargets;  // matching files that had several names
+  bool complete = true;                           // the result will equal the snapshot
 };
 
 Task<Outcome<RollbackPlan>> planRollback(Tree& tree, HeldInode from, std::optional<HeldInode> to,

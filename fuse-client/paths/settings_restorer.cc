@@ -2,6 +2,7 @@
 
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
+#include "fuse-client/vfs/policies.h"
 #include "fuse-client/vfs/quotas.h"
 
 #include <algorithm>
@@ -17,7 +18,12 @@ std::string describeLimit(Usage limit) {
   return limit.inodes == 0 ? bytes : bytes + ", " + inodes;
 }
 
-bool hasNoSettings(const DirectorySettings& of) {
+std::string describeOwnPolicy(StoragePolicy policy) {
+  auto count = policy.replicas == 0 ? "" : "replicas " + std::to_string(policy.replicas) + ", ";
+  return "storage policy (" + count + "class " + className(policy.storageClass) + ")";
+}
+
+bool hasNoSettings(const DirectorySettings& of) {  // apart from a policy
   return of.limit.isZero() && of.eachLimit.isZero() && of.schedules.empty() && !of.enforcedRule;
 }
 
@@ -27,8 +33,9 @@ void SettingsRestorer::note(const Successor& directory, const std::string& what,
                             Errno err, const char* command) {
   std::string state = mode == Mode::APPLY ? " is restored" : " would be restored, if permitted";
   if (err != Errno::OK) {
-    state = std::string(" is gone (") + strerror(toHost(err)) +
-            "); an administrator can set it again with `" + command + "`";
+    const char* why = err == Errno::RANGE ? "the stores cannot meet it" : strerror(toHost(err));
+    state = std::string(" is gone (") + why + "); an administrator can set it again with `" +
+            command + "`";
   }
   notes_.push_back({directory.path, "its " + what + state, err != Errno::OK});
 }
@@ -41,10 +48,34 @@ Task<Errno> SettingsRestorer::setSchedule(InodeId directory, SnapshotSchedule sc
   co_return co_await tree_.vfs().snapshots().schedule(directory, schedule, caller);
 }
 
-Task<Errno> SettingsRestorer::restore(Successor directory, Mode mode) {
+Task<Outcome<DirectorySettings>> SettingsRestorer::restorePolicy(Successor directory, Mode mode) {
+  if (auto known = prepared_.find(directory.ino); known != prepared_.end()) co_return known->second;
   auto& vfs = tree_.vfs();
   auto old =
       co_await vfs.snapshots().settingsOf(directory.former, directory.formerCreated, vfs.root());
+  if (!old.ok()) co_return old.err();
+  if (directory.ino) prepared_[directory.ino] = *old;
+  if (!old->policy) co_return kj::mv(old);
+  Outcome<DirectoryPolicy> now = DirectoryPolicy();
+  if (directory.ino) now = co_await vfs.policies().nearest(directory.ino);
+  auto err = now.err();
+  if (now.ok() && directory.ino && now->directory == directory.ino) co_return kj::mv(old);
+  if (now.ok() && mode == Mode::APPLY)
+    err = co_await vfs.policies().set(directory.ino, old->policy, std::nullopt, tree_.caller());
+  note(directory, describeOwnPolicy(*old->policy), mode, err,
+       "dfs policy set` and `dfs policy apply");
+  co_return kj::mv(old);
+}
+
+kj::Promise<void> SettingsRestorer::prepare(Successor directory) {
+  // If it fails, run() tries again, and reports that.
+  return kj::Promise<Outcome<DirectorySettings>>(restorePolicy(kj::mv(directory), Mode::APPLY))
+      .ignoreResult();
+}
+
+Task<Errno> SettingsRestorer::restore(Successor directory, Mode mode) {
+  auto& vfs = tree_.vfs();
+  auto old = co_await restorePolicy(directory, mode);
   if (!old.ok() || hasNoSettings(*old)) co_return old.err();
   Outcome<DirectorySettings> now = DirectorySettings();
   if (directory.ino) now = co_await vfs.snapshots().settingsOf(directory.ino, Time(), vfs.root());
@@ -89,7 +120,8 @@ Task<std::vector<SettingsRestorer::Note>> SettingsRestorer::run(Mode mode) {
   if (unknown) {
     notes_.push_back({"",
                       "if a deleted or renamed directory had a quota or a snapshot schedule, that "
-                      "is gone; check with `dfs quota ls` and `dfs snapshot schedule`",
+                      "is gone, as is a storage policy; check with `dfs quota ls`, "
+                      "`dfs snapshot schedule` and `dfs policy ls`",
                       true});
   }
   co_return kj::mv(notes_);

@@ -65,7 +65,6 @@ class SnapshotRestorer {
   Task<Errno> restoreFile(LinkGroup group, HeldInode from, Spot to);
   Task<Errno> remove(Removal& removal, HeldInode parent, std::string path);
   Task<Errno> settle(RollbackStep& step, HeldInode from, HeldInode to, std::string path);
-  Task<Outcome<HeldInode>> madeWritable(HeldInode directory);
   Task<Outcome<Spot>> asPlanned(HeldInode parent, std::string name, InodeId expected);
 
   template <typename Item>
@@ -136,24 +135,12 @@ Task<Outcome<Spot>> SnapshotRestorer::asPlanned(HeldInode parent, std::string na
   co_return kj::mv(spot);
 }
 
-Task<Outcome<HeldInode>> SnapshotRestorer::madeWritable(HeldInode directory) {
-  // For its owner, until settle().
-  auto uid = tree_.caller().uid;
-  SetAttr set;
-  set.mode = true;
-  set.to.mode = directory->mode | S_IRWXU;
-  if (uid == 0 || uid != directory->uid || set.to.mode == directory->mode) co_return directory;
-  auto attr = co_await vfs_.setattr(directory->ino, set, nullptr, tree_.caller());
-  if (!attr.ok()) co_return attr.err();
-  co_return directory.with(*attr);
-}
-
 Task<Errno> SnapshotRestorer::remove(Removal& removal, HeldInode parent, std::string path) {
   auto spot = co_await asPlanned(parent, removal.name, removal.ino);
   if (!spot.ok() || !spot->inode) co_return spot.err();
   observer_.begins(path, **spot->inode);
   if (!removal.entries.empty()) {
-    auto directory = co_await madeWritable(*spot->inode);
+    auto directory = co_await madeWritable(tree_, *spot->inode);
     if (!directory.ok()) co_return directory.err();
     co_await removeAll(removal.entries, *directory, path);
   }
@@ -167,12 +154,14 @@ Task<Errno> SnapshotRestorer::restoreFile(LinkGroup group, HeldInode from, Spot 
   FifoLock unshared;
   auto& lock = from->nlink > 1 ? linking_[group] : unshared;
   auto turn = co_await lock.alone();
-  if (auto target = plan_.linkTargets.find(group); target != plan_.linkTargets.end()) {
-    auto link = [this, target, &to](const std::string& name) {
-      return vfs_.link(target->second, to.directory->ino, name, tree_.caller());
+  // The plan does not know the quotas and policies of the directories that come back.
+  for (auto at = plan_.linkTargets.lower_bound(group);
+       at != plan_.linkTargets.end() && at->first == group; ++at) {
+    auto link = [this, at, &to](const std::string& name) {
+      return vfs_.link(at->second, to.directory->ino, name, tree_.caller());
     };
     auto linked = co_await makeInPlace(tree_, to, link);
-    if (linked.err() != Errno::X_DEV) co_return linked.err();  // else a quota separates the names
+    if (linked.err() != Errno::X_DEV) co_return linked.err();
   }
   auto made = co_await copier_.nonDirectory(from, to);
   if (!made.ok()) co_return made.err();
@@ -185,7 +174,7 @@ Task<Outcome<HeldInode>> SnapshotRestorer::createDirectory(RollbackStep& step, H
   auto made = co_await copier_.emptyDirectory(*from, to);
   if (!made.ok()) co_return made.err();
   step.present = (*made)->ino;
-  observer_.replacesDirectory({path, step.present, step.group.second, step.created});
+  observer_.replacesDirectory({path, step.present, step.group.origin, step.created});
   restored(step, path);
   co_return kj::mv(made);
 }
@@ -243,8 +232,12 @@ Task<Errno> SnapshotRestorer::onEntry(RollbackStep& step, HeldInode from, HeldIn
 
 Task<Errno> SnapshotRestorer::inDirectory(RollbackStep& step, HeldInode from, HeldInode to,
                                           std::string path) {
-  auto directory = co_await madeWritable(to);
+  auto directory = co_await madeWritable(tree_, to);  // until settle()
   if (!directory.ok()) co_return directory.err();
+  if (phase_ == Phase::FILL && to->ino != step.group.origin) {
+    Successor successor{path, to->ino, step.group.origin, step.created};
+    co_await observer_.beforeFilling(successor);
+  }
   if (phase_ == Phase::FILL && (step.restores || step.addedMode != 0) &&
       wouldExpose(tree_.caller(), *from, *to)) {
     auto closed = *from;
@@ -371,7 +364,7 @@ Task<Errno> previewRestore(Tree& tree, HeldInode from, std::optional<HeldInode> 
   descent.note("", plan.err());
   ChangeVisit add = [&changes, &observer](PlannedChange change, const RollbackStep* step) {
     if (change.kind == ChangeKind::CREATE && step->isDirectory)
-      observer.replacesDirectory({change.path, InodeId(), step->group.second, step->created});
+      observer.replacesDirectory({change.path, InodeId(), step->group.origin, step->created});
     changes.push_back(kj::mv(change));
   };
   if (plan.ok() && plan->top) eachChange(*plan->top, "", add);

@@ -651,6 +651,10 @@ its owner, mode, ACL and attributes; its other hard links keep the old contents.
 
 Renames each source, or moves it into a directory, atomically.
 
+Between different storage policies it copies instead, as *dfs cp -rp* does, and then removes the source. The copy gets its name only when
+it is complete; if it fails, nothing is moved. Files that change meanwhile stay at the source, and the exit code is 3. As with *mv*(1),
+a program that has a file open goes on writing to the removed one. A directory with a policy of its own is always renamed.
+
 *-n*, *--no-clobber*; *-T*, *--no-target-directory*; *-q*, *--quiet*; *-v*, *--verbose*
 	As with *dfs cp*.
 

@@ -2,6 +2,7 @@
 
 #include "fuse-client/paths/directory_reader.h"
 #include "fuse-client/paths/history.h"
+#include "fuse-client/paths/move_by_copy.h"
 #include "tests/sim/history.h"
 
 namespace dfs {
@@ -69,6 +70,62 @@ TEST(TreeHistories, ACopyThatIsDroppedAtAnyMomentLeavesNothingBehind) {
   h.pass(120'000);
   auto status = h.end(h.status());
   EXPECT_NE(status.find("\"orphans\": 0"), std::string::npos) << status << h.vfs(0).describe();
+}
+
+TEST(TreeHistories, AMoveByCopyKeepsWhatChangesMeanwhile) {
+  TreeHistory h;
+  ASSERT_TRUE(h.end(h.tree.makeDirectories("from/d")).ok());
+  for (const auto* path : {"from/same", "from/replaced", "from/written"})
+    ASSERT_EQ(h.end(h.upload(path, "old")), Errno::OK);
+  MoveByCopy move(h.tree, h.spot("from"), h.spot("to"), h.nobody);
+  ASSERT_EQ(h.end(move.copy()), Errno::OK);
+  EXPECT_FALSE(h.spot("to").inode);
+  for (const auto* path : {"from/replaced", "from/d/added"})
+    ASSERT_EQ(h.end(h.upload(path, "new")), Errno::OK);
+  auto file = h.end(h.tree.open(*h.spot("from/written").inode, O_WRONLY));
+  ASSERT_EQ(h.get(file->write(0, kj::heapArray(kj::StringPtr("new").asBytes()))), Errno::OK);
+  EXPECT_EQ(h.end(move.finish(false)), kFileChanged);
+  for (const auto* path : {"from/replaced", "from/written", "from/d/added"})
+    EXPECT_EQ(h.contents(path), "new");
+  EXPECT_FALSE(h.spot("from/same").inode);
+  EXPECT_EQ(h.contents("to/same"), "old");
+}
+
+Task<Errno> moveByCopyTo(Tree& tree, Spot from, Spot to, TreeObserver& observer) {
+  MoveByCopy move(tree, kj::mv(from), kj::mv(to), observer);
+  auto err = co_await move.copy();
+  if (err == Errno::OK) err = co_await move.finish(true);
+  co_return err;
+}
+
+TEST(TreeHistories, AMoveByCopyThatIsDroppedAtAnyMomentLosesNothing) {
+  TreeHistory h;
+  uint32_t drops = 0;
+  for (bool ended = false; !ended; ++drops) {
+    ASSERT_TRUE(h.end(h.tree.makeDirectories("top/from")).ok());
+    ASSERT_EQ(h.end(h.upload("top/from/f", "text")), Errno::OK);
+    ended = h.endsWithin(drops * 500,
+                         moveByCopyTo(h.tree, h.spot("top/from"), h.spot("top/to"), h.nobody));
+    ASSERT_TRUE(h.done(10'000, h.host.idle()));
+    h.pass(1000);
+    ASSERT_EQ(h.contents(h.spot("top/to").inode ? "top/to/f" : "top/from/f"), "text");
+    ASSERT_FALSE(ended && h.spot("top/from").inode);
+    DirectoryReader reader(h.tree, *h.spot("top").inode);
+    auto entries = h.end(reader.next());
+    for (auto& entry : *entries) ASSERT_FALSE(isPartName(entry.name)) << drops;
+    ASSERT_EQ(h.end(removeTree(h.tree, h.spot("top"), h.nobody)), Errno::OK);
+  }
+  EXPECT_GT(drops, 5U);
+}
+
+TEST(TreeHistories, ADeepTreeWithAPolicyInsideIsRemoved) {
+  TreeHistory h;
+  h.nest("top/inner", kTreeDepthMax + 5);
+  StoragePolicy single{.replicas = 1};
+  ASSERT_EQ(h.get(h.vfs(0).policies().set((*h.spot("top/inner").inode)->ino, single, {}, {})),
+            Errno::OK);
+  EXPECT_EQ(h.end(removeTree(h.tree, h.spot("top"), h.nobody, kAnyDepth)), Errno::OK);
+  EXPECT_FALSE(h.spot("top").inode);
 }
 
 TEST(TreeHistories, ARemovalKeepsToItsDepthLimitAndRemovesTheRest) {

@@ -2,6 +2,7 @@
 
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "fuse-client/paths/move_by_copy.h"
 #include "tools/files/files.h"
 
 namespace dfs {
@@ -51,6 +52,26 @@ void refuseUnlessDone(Errno err, const FileOptions& options, const Operand& from
   failErrno(both, err);
 }
 
+Task<Errno> copyAndRemove(Job& job, const FileOptions& options, Operand source, Spot from,
+                          Destination to) {
+  // Failures below the top are reported here, and end the command.
+  Tally tally(job, source, nullptr);
+  MoveByCopy move(job.tree(), from, to.spot, tally);
+  auto err = co_await job.remote().answered<Errno>(move.checkTarget(!options.noClobber));
+  if (err != Errno::OK) co_return err;
+  auto both = source.given + " to " + to.place.given;
+  if (from.inode->isFile()) job.progress().expect((*from.inode)->size);
+  err = co_await job.remote().answered<Errno>(move.copy());
+  if (err != Errno::OK && tally.errorOfTop() == Errno::OK)
+    failCommand(exitCodeFor(err), both + ": nothing was moved");
+  if (err == Errno::OK)
+    err = co_await job.remote().answered<Errno>(move.finish(!options.noClobber));
+  co_await tally.restoreSettings(SettingsRestorer::Mode::APPLY, /*quiet=*/true);
+  if (err == Errno::OK || !move.hasNewName()) co_return err;
+  std::string why = err == kFileChanged ? "it has changed meanwhile" : errorText(err);
+  failCommand(kExitPartial, both + ": copied, but not all of the source is removed: " + why);
+}
+
 }  // namespace
 
 Task<void> removeFile(Job& job, const FileOptions& options, Operand operand) {
@@ -83,6 +104,12 @@ Task<void> moveFile(Job& job, const FileOptions& options, Operand operand) {
   auto err = Errno::INVAL;
   if (!to.spot.inode || (*to.spot.inode)->ino != (*from.inode)->ino) {
     err = co_await job.remote().answered(job.tree().move(from, to.spot, !options.noClobber));
+  }
+  if (err == Errno::X_DEV) {
+    auto asking =
+        moveNeedsCopy(job.tree().vfs(), *from.inode, from.directory->ino, to.spot.directory->ino);
+    bool copies = co_await job.remote().must(kj::mv(asking), operand.given);
+    if (copies) err = co_await copyAndRemove(job, options, operand, from, to);
   }
   refuseUnlessDone(err, options, operand, to.place);
   if (options.verbose && err == Errno::OK)

@@ -5,6 +5,18 @@
 #include "common/text/name_text.h"
 
 namespace dfs {
+namespace {
+
+std::string lexicalParent(std::string path) {
+  path.erase(path.find_last_not_of('/') + 1);
+  if (path == ".") return "..";
+  if (baseName(path).empty()) return path + "/..";
+  auto slash = path.rfind('/');
+  if (slash == std::string::npos) return ".";
+  return path.substr(0, slash == 0 || path[slash - 1] == ':' ? slash + 1 : slash);
+}
+
+}  // namespace
 
 Operand Operand::below(const std::string& inner) const {
   auto join = [&inner](const std::string& top) {
@@ -23,6 +35,13 @@ Task<HeldInode> Job::findDirectory(Operand operand, uint32_t want) {
   if (tree().isPast(*directory)) failErrno(operand.given, Errno::RO_FS);
   if (want != 0) co_await remote_.demand(*directory, want, operand.given);
   co_return directory;
+}
+
+Task<Operand> Job::nameOfParent(Operand place, InodeId parent) {
+  // After a symbolic link, dropping the last name leads elsewhere.
+  Operand shorter{lexicalParent(place.given), lexicalParent(place.path)};
+  auto found = co_await tree().find(shorter.path);
+  co_return found.ok() && (*found)->ino == parent ? shorter : place.below("/..");
 }
 
 Task<void> Job::each(Step step, bool json) {
@@ -78,6 +97,11 @@ Task<void> Tally::restoreSettings(SettingsRestorer::Mode mode, bool quiet) {
   for (auto& note : notes) {
     if (note.lost || !quiet) job_.progress().say(top_.below(note.path).given + ": " + note.text);
   }
+}
+
+kj::Promise<void> Tally::beforeFilling(const Successor& directory) {
+  if (!restoresPolicies_) return kj::READY_NOW;
+  return settings_.prepare(directory);
 }
 
 void Tally::begins(const std::string& path, const Attr& attr) {

@@ -36,6 +36,7 @@ class Job {
   }
   Task<HeldInode> findDirectory(Operand operand, uint32_t want = 0);
   // One of the present. Throws unless the user has the permissions `want` on it.
+  Task<Operand> nameOfParent(Operand place, InodeId parent);  // of that directory, for a person
   bool claim(const std::string& target) { return targets_.insert(target).second; }
   // False: an earlier operand went there.
 
@@ -69,10 +70,12 @@ class Tally final : public TreeObserver {
   Tally(Job& job, Operand top, const char* word)
       : job_(job), top_(kj::mv(top)), word_(word), settings_(job.tree()) {}
 
+  void restorePoliciesFirst() { restoresPolicies_ = true; }  // REQUIRES: restoreSettings() follows
   Task<Errno> watch(kj::Promise<Errno> work);
   // What has failed below the top is said. The result is what is wrong with the top itself.
   Task<void> restoreSettings(SettingsRestorer::Mode mode, bool quiet);
   // After a restore to the original place. quiet: says only what is gone.
+  Errno errorOfTop() const { return ofTop_; }
   uint64_t entries() const { return entries_; }
   uint64_t entriesPruned() const { return pruned_; }
 
@@ -84,6 +87,7 @@ class Tally final : public TreeObserver {
   void kept(const std::string& path) override;
   void planned(uint64_t entries) override { job_.progress().expectEntries(entries); }
   void replacesDirectory(const Successor& directory) override { settings_.add(directory); }
+  kj::Promise<void> beforeFilling(const Successor& directory) override;
   void failed(const std::string& path, Errno err) override;
 
   Job& job_;
@@ -92,6 +96,7 @@ class Tally final : public TreeObserver {
   SettingsRestorer settings_;
   uint64_t entries_ = 0, pruned_ = 0;
   Errno ofTop_ = Errno::OK;
+  bool restoresPolicies_ = false;
 };
 
 }  // namespace dfs

@@ -241,6 +241,7 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
       failCommand(kExitFailed, place.given + " already exists; use --to with a new name");
   }
   Tally tally(job, place, options.verbose ? "restored" : nullptr);
+  if (!options.target) tally.restorePoliciesFirst();
   auto err = co_await tally.watch(restore(job.tree(), operand.path, how, tally));
   if (!options.target) co_await tally.restoreSettings(SettingsRestorer::Mode::APPLY, options.quiet);
   if (!options.target && (err == Errno::PERM || job.exitCode() == kExitDenied)) {

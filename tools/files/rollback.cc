@@ -185,6 +185,7 @@ Task<void> previewRollback(Job& job, const FileOptions& options, Operand place, 
 
 Task<void> rollBack(Job& job, const FileOptions& options, Operand place, HeldInode from, Spot to) {
   Tally tally(job, place, options.verbose ? "restored" : nullptr);
+  if (!options.target) tally.restorePoliciesFirst();
   auto err = co_await tally.watch(restoreSnapshot(job.tree(), from, to, tally));
   if (!options.target) co_await tally.restoreSettings(SettingsRestorer::Mode::APPLY, options.quiet);
   explainRollbackFailure(place, err);
