@@ -248,6 +248,14 @@ its last PATCH gets 507 and can be resumed later.
 A MOVE into or out of a quota gets 409 if it contains hard links, or if the Destination would have to be deleted first. The properties
 quota-available-bytes and quota-used-bytes give the figures of *df*(1) for each directory.
 
+# STORAGE POLICIES
+
+A file is stored as the policy of its directory says. Where that differs from the policy of the cluster's top directory, the last PATCH
+of a resumable upload copies the whole file, so allow it the time.
+
+A MOVE between different policies copies, and then removes the source, as *dfs mv* does. If the copy fails, neither name changes. Files
+that change meanwhile stay at the source, with 207 or 409.
+
 # LIMITS
 
 A request header is limited to 32 KiB and 15 seconds. An XML body, and the properties of one file, are limited to 64 KiB. A

@@ -41,9 +41,22 @@ Task<OpenFile> admit(Call& call, Names names, uint64_t bytes) {
   co_return kj::mv(file);
 }
 
-Task<Arrived> commit(Call& call, Names names, OpenFile& file) {
+Task<OpenFile> admitCopy(Call& call, Names names, OpenFile& file, uint64_t bytes) {
+  auto copy = co_await admit(call, kj::mv(names), bytes);
+  for (uint64_t at = 0; at < bytes;) {
+    auto copied = co_await must(
+        call.tree.vfs().copyRange(file.handle(), at, copy.handle(), at, bytes - at, nullptr));
+    if (copied == 0) refuse(410, "this upload was truncated; start it again");
+    at += copied;
+  }
+  co_return kj::mv(copy);
+}
+
+Task<Arrived> commit(Call& call, Names names, OpenFile& written) {
   co_await call.confirmLogin();
+  std::optional<OpenFile> copy;
   for (unsigned tries = 0; tries < kCommitTries; ++tries) {
+    auto& file = copy ? *copy : written;
     auto spot = co_await call.place(names, LastLink::FOLLOW);
     std::optional<Turn> turn;
     if (spot.inode) {
@@ -59,7 +72,14 @@ Task<Arrived> commit(Call& call, Names names, OpenFile& file) {
     spot.expecting = expectedOfTarget(call);
     Finishing how{spot.inode ? IfTaken::OVERWRITE : IfTaken::REFUSE, mtimeOf(call)};
     auto named = co_await finishFile(call.tree, file, spot, how);
-    if (named.err() != Errno::EXIST) co_return Arrived{must(kj::mv(named)), spot.inode.has_value()};
+    if (named.err() == Errno::X_DEV) {  // another storage policy applies there by now
+      turn.reset();
+      auto attr = co_await must(call.tree.vfs().getattr(file.inode()->ino));
+      auto fresh = co_await admitCopy(call, names, file, attr.size);
+      copy.emplace(kj::mv(fresh));
+    } else if (named.err() != Errno::EXIST) {
+      co_return Arrived{must(kj::mv(named)), spot.inode.has_value()};
+    }
   }
   refuse(409, "others keep making and removing this name; try again");
 }

@@ -16,11 +16,14 @@ namespace dfs::gateway {
 Task<OpenFile> admit(Call& call, Names names, uint64_t bytes = 0);
 // The file to write, without a name. bytes: its size if known, to check the quota early.
 
+Task<OpenFile> admitCopy(Call& call, Names names, OpenFile& file, uint64_t bytes);
+// The same, filled with the first bytes of `file`. It shares their blocks if its policy allows that.
+
 struct Arrived {
   Attr attr;
   bool replaced;
 };
-Task<Arrived> commit(Call& call, Names names, OpenFile& file);
+Task<Arrived> commit(Call& call, Names names, OpenFile& written);
 // Contents and name are on disk. X-OC-Mtime gives the time. REQUIRES: its writes were answered.
 
 }  // namespace dfs::gateway

@@ -4,12 +4,10 @@
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
 #include "fuse-client/paths/restore_target.h"
-#include "fuse-client/paths/settings_restorer.h"
-#include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"
-#include "tools/gateway/routes/tree_failures.h"
+#include "tools/gateway/routes/settings_observer.h"
 
 namespace dfs::gateway {
 namespace {
@@ -65,32 +63,6 @@ Task<NamesByUid> namesForPage(Call& call, std::set<uint32_t> uids) {
   if (!wantsHtml(call.request) || call.secret.empty()) uids.clear();
   return call.services.userNames.of(kj::mv(uids));
 }
-
-class RestoreObserver final : public TreeFailures {
- public:
-  RestoreObserver(Tree& tree, const Names& top)
-      : TreeFailures(top), top_(top.empty() ? "" : pathOf(top)), settings_(tree) {}
-
-  void replacesDirectory(const Successor& directory) override { settings_.add(directory); }
-
-  Task<std::string> restoreSettings() {  // returns what is gone, short enough for a header
-    constexpr size_t kBytesMax = 1000;
-    auto notes = co_await settings_.run(SettingsRestorer::Mode::APPLY);
-    std::string lost;
-    for (auto& note : notes) {
-      if (!note.lost) continue;
-      auto sentence = top_ + note.path + ": " + note.text + ". ";
-      if (lost.size() + sentence.size() > kBytesMax)
-        co_return lost + "Further quotas or schedules are gone.";
-      lost += sentence;
-    }
-    co_return lost;
-  }
-
- private:
-  const std::string top_;
-  SettingsRestorer settings_;
-};
 
 Task<std::optional<HeldInode>> findBelowSnap(Call& call) {
   // Nothing also below an ordinary directory that is named .snap.
@@ -154,15 +126,15 @@ Task<Response> postRestore(Call& call) {
     co_await checkProgramLocks(call, now);
   }
   co_await checkDavLocks(call, names, Change::NAME);
-  RestoreObserver failure(call.tree, names);
+  SettingsObserver failure(call.tree, names, names);
   auto work = source ? copyBack(call, *source, names, failure)
                      : restore(call.tree, pathOf(names), Restoring{call.at}, failure);
   auto err = co_await kj::mv(work);
-  auto lost = co_await failure.restoreSettings();
+  co_await failure.restoreSettings();
   failure.refuseUnlessOk(err);
   if (!names.empty()) names.pop_back();
   auto response = wantsHtml(call.request) ? redirect(303, urlOf(names, true)) : Response(204);
-  if (!lost.empty()) response.add("DFS-Warning", page::escapeUrl(shown(lost)));
+  failure.addWarning(response);
   co_return response;
 }
 

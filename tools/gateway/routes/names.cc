@@ -1,11 +1,12 @@
 // MKCOL, DELETE, MOVE and COPY. Each is on disk before it is answered.
 
 #include "fuse-client/paths/likeness.h"
+#include "fuse-client/paths/move_by_copy.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/recursive.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/routes.h"
-#include "tools/gateway/routes/tree_failures.h"
+#include "tools/gateway/routes/settings_observer.h"
 #include "tools/gateway/routes/usage.h"
 
 namespace dfs::gateway {
@@ -142,6 +143,27 @@ Task<void> checkDestination(Call& call, Spot from, Names names, Spot to) {
   co_await refuseInside(call, to.directory, *from.inode);
 }
 
+Task<Response> moveByCopy(Call& call, Spot from, Names names, Spot to) {
+  if (to.inode && !mayOverwrite(call)) refuseTaken();
+  co_await checkRoomForCopy(call, *from.inode, to);
+  SettingsObserver failures(call.tree, call.target.names, names);
+  MoveByCopy move(call.tree, from, to, failures);
+  auto err = co_await move.copy();
+  if (err == Errno::OK && mustBeCleared(from, to)) {
+    auto partial = co_await removeAll(call, names, to);
+    if (partial) co_return kj::mv(*partial);
+    move.expectAnyTarget();
+  }
+  if (err == Errno::OK) err = co_await move.finish(mayOverwrite(call));
+  if (err == Errno::EXIST) refuseTaken();
+  co_await failures.restoreSettings();
+  co_await unlockRemoved(call, call.target.names);
+  co_await call.services.state.sync();
+  auto response = failures.multistatus(err).value_or(Response(to.inode ? 204 : 201));
+  failures.addWarning(response);
+  co_return response;
+}
+
 }  // namespace
 
 Task<Response> makeDirectory(Call& call) {
@@ -185,6 +207,11 @@ Task<Response> moveName(Call& call) {
   // The first try finds missing rights before anything is removed.
   auto err = co_await call.tree.move(from, to, mayOverwrite(call));
   bool inTheWay = err == Errno::NOT_EMPTY || err == Errno::IS_DIR || err == Errno::NOT_DIR;
+  if (err == Errno::X_DEV || inTheWay) {
+    bool copies = co_await must(
+        moveNeedsCopy(call.tree.vfs(), *from.inode, from.directory->ino, to.directory->ino));
+    if (copies) co_return co_await moveByCopy(call, from, names, to);
+  }
   if (inTheWay && mustBeCleared(from, to)) {
     // There the move could still be refused after the destination is gone.
     bool crosses = co_await crossesQuota(call, from.directory->ino, to.directory->ino);

@@ -1,8 +1,10 @@
 // Uploads that go on after a break: tus 1.0.0 with creation, expiration and termination.
 // The offset reaches the length only when the file has its name: clients take that for success.
 // Parts lie in /.dfs, outside the quota of their destination. So an upload begins only if all the
-// unfinished ones fit in that quota together.
+// unfinished ones fit in that quota together. Under another storage policy than that of /.dfs, the
+// last request copies the bytes.
 
+#include "fuse-client/paths/policy_border.h"
 #include "tools/gateway/routes/arrival.h"
 #include "tools/gateway/routes/file_writer.h"
 #include "tools/gateway/routes/routes.h"
@@ -71,16 +73,13 @@ Task<void> addWithinQuota(Call& call, Upload& upload) {
   co_await addUpload(state, upload);
 }
 
-Task<void> commitCopy(Call& call, Upload& upload, OpenFile& part) {
-  // No hard link leads into a quota, but a copy shares the part's blocks.
-  auto copy = co_await admit(call, upload.names, upload.length);
-  for (uint64_t at = 0; at < upload.length;) {
-    auto bytes = co_await must(call.tree.vfs().copyRange(part.handle(), at, copy.handle(), at,
-                                                         upload.length - at, nullptr));
-    if (bytes == 0) refuse(410, "this upload was truncated; start it again");
-    at += bytes;
-  }
-  co_await commit(call, upload.names, copy);
+Task<OpenFile> createPart(Call& call, Upload& upload) {
+  auto file = co_await admit(call, upload.names);
+  auto shelf = co_await call.services.state.shelf(Shelf::UPLOADS);
+  auto spot = co_await call.place(upload.names, LastLink::FOLLOW);
+  upload.isCopied = co_await must(policiesDiffer(call.tree.vfs(), shelf->ino, spot.directory->ino));
+  if (!upload.isCopied) co_return kj::mv(file);
+  co_return co_await must(call.services.state.tree().create(shelf, "", 0600));
 }
 
 Task<void> finishUpload(Call& call, Upload& upload, OpenFile& file) {
@@ -90,8 +89,9 @@ Task<void> finishUpload(Call& call, Upload& upload, OpenFile& file) {
   auto shelf = co_await call.services.state.shelf(Shelf::UPLOADS);
   auto spot = co_await call.place(upload.names, LastLink::FOLLOW);
   bool crosses = co_await crossesQuota(call, shelf->ino, spot.directory->ino);
-  if (crosses) {
-    co_await commitCopy(call, upload, file);
+  if (crosses || upload.isCopied) {  // no hard link leads there
+    auto copy = co_await admitCopy(call, upload.names, file, upload.length);
+    co_await commit(call, upload.names, copy);
   } else {
     co_await commit(call, upload.names, file);
   }
@@ -160,7 +160,7 @@ Task<Response> beginUpload(Call& call) {
       refuse(431, std::string(name) + " may have 4 KiB at most");
     if (call.request.fields.has(name)) upload.fields[name] = call.field(name);
   }
-  auto file = co_await admit(call, upload.names);
+  auto file = co_await createPart(call, upload);
   upload.part = file.inode();
   co_await addWithinQuota(call, upload);
   if (upload.length == 0) co_await finishUpload(call, upload, file);

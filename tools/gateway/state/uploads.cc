@@ -49,7 +49,8 @@ Task<std::optional<Upload>> findUpload(State& state, std::string id) {
                    parseQuery(values["fields"]),
                    part.inode,
                    (*note.inode)->ctime.sec,
-                   InodeId(parseNumber(values["quota"]).value_or(0))};
+                   InodeId(parseNumber(values["quota"]).value_or(0)),
+                   values["copied"] == "1"};
 }
 
 Task<void> saveUpload(State& state, Upload& upload) {
@@ -58,6 +59,7 @@ Task<void> saveUpload(State& state, Upload& upload) {
                          {"length", std::to_string(upload.length)},
                          {"offset", std::to_string(upload.offset)},
                          {"quota", std::to_string(upload.quota.value)},
+                         {"copied", upload.isCopied ? "1" : "0"},
                          {"fields", queryText(upload.fields)}});
   auto note = co_await state.spot(Shelf::UPLOADS, upload.id);
   if (!note.inode) refuse(404, "this upload has expired; begin it again");

@@ -22,6 +22,7 @@ struct Upload {
   std::optional<HeldInode> part;
   int64_t touched = 0;  // seconds since 1970
   InodeId quota = {};   // the nearest one over its destination when it began
+  bool isCopied = false;  // the part is root's, and the destination must get a copy (J5)
 };
 
 Task<void> addUpload(State& state, Upload& upload);  // its part has no name yet; gives it its id

@@ -1,0 +1,30 @@
+#pragma once
+// Watches a restore or a move by copying, and gives new directories the settings of the old ones.
+//
+// Thread: the loop's. Owner: the route; it outlives its promises, and the tree outlives it.
+
+#include "fuse-client/paths/settings_restorer.h"
+#include "tools/gateway/routes/tree_failures.h"
+
+namespace dfs::gateway {
+
+class SettingsObserver final : public TreeFailures {
+ public:
+  SettingsObserver(Tree& tree, const Names& source, const Names& target)
+      : TreeFailures(source, target), top_(target.empty() ? "" : pathOf(target)), settings_(tree) {}
+
+  void replacesDirectory(const Successor& directory) override { settings_.add(directory); }
+  kj::Promise<void> beforeFilling(const Successor& directory) override {
+    return settings_.prepare(directory);
+  }
+
+  Task<void> restoreSettings();               // after the work
+  void addWarning(Response& response) const;  // DFS-Warning, if some are gone
+
+ private:
+  const std::string top_;
+  SettingsRestorer settings_;
+  std::string lost_;
+};
+
+}  // namespace dfs::gateway
