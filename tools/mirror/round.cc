@@ -208,6 +208,7 @@ Task<void> MirrorRound::receiveSteps(MirrorUpdate update) {
   if (last) top = co_await directory.enter(*last);
   applier_.emplace(directory, update.base != 0 ? top : std::nullopt, update.identity);
   if (update.base == 0 && top) applier_->replace(*top);
+  if (hasResumed_) applier_->resume();
   MirrorAnswerer answerer(directory, top, update.identity);
   if (update.base == 0 && !hasResumed_) {
     co_await copy_.beginUpdate();

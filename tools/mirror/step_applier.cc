@@ -155,6 +155,7 @@ Task<void> StepApplier::attach(std::string name) {
   // All names that end are gone by now, so one that exists is from an interrupted run.
   auto path = newEntryPath(name);
   auto parent = current().inode();
+  moved_.add(parent, name);
   auto existing = co_await lookUp(parent, name);
   if (existing.ok())
     co_return check(path, (*existing)->ino == located_.ino() ? Errno::OK : Errno::EXIST);
@@ -218,6 +219,7 @@ Task<Outcome<kj::Own<InodeWriter>>> StepApplier::make(HeldInode parent, std::str
 Task<Outcome<kj::Own<InodeWriter>>> StepApplier::makeLinked(HeldInode parent, std::string name,
                                                             schema::MirrorNode::Reader node,
                                                             std::string path) {
+  moved_.add(parent, name);
   auto existing = co_await lookUp(parent, name);
   if (existing.ok()) co_return kj::refcounted<InodeWriter>(directory_, *existing, path);
   if (existing.err() != Errno::NO_ENT) co_return existing.err();
@@ -311,6 +313,8 @@ Task<void> StepApplier::finish() {
   auto restored = co_await vfs_.setattr(top->ino, mtime, nullptr, Caller());
   check(directory_.label(), restored.err());
   co_await sync();
+  auto err = co_await moved_.convert();
+  check(directory_.label(), err);
 }
 
 Task<bool> StepApplier::settle() {

@@ -10,6 +10,7 @@
 
 #include "tools/mirror/base_locator.h"
 #include "tools/mirror/inode_writer.h"
+#include "tools/mirror/moved_files.h"
 #include "tools/mirror/parking.h"
 #include "tools/mirror/stale_directories.h"
 
@@ -29,9 +30,10 @@ class StepApplier {
   void replace(HeldInode snapshot);
   // For an update without a base: it may reuse the data of that snapshot, and keeps directories.
   Task<void> clear();  // before an update without a base, but not if it is continued
+  void resume() { moved_.addAll(); }  // what the interrupted run has moved is not known
   Task<void> apply(schema::MirrorStep::Reader step);  // which lives until then
   Task<void> sync();
-  Task<void> finish();  // removes what is still parked, and syncs
+  Task<void> finish();  // removes what is still parked, converts what has moved, and syncs
   Task<bool> settle();
   // After a failure: waits for the rest. False: a call has timed out, and may yet take effect.
 
@@ -71,6 +73,7 @@ class StepApplier {
   const uint64_t update_, cloneSource_;
   BaseLocator located_;
   Parking parking_;
+  MovedFiles moved_{directory_};
   std::optional<BaseLocator> replaced_;  // these two after replace()
   std::optional<StaleDirectories> stale_;
   std::set<InodeId> lostFiles_;
