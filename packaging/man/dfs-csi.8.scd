@@ -18,7 +18,11 @@ cluster it needs an unrestricted client key. Run one for each *--directory*. The
 starts a *dfs-mount*(8) for each volume in use, and bind-mounts that for each pod. These mounts prefer to read in the zone that
 the environment variable *DFS_ZONE* names. They have the option *recover* unless the volume has *norecover*.
 
-Neither keeps state of its own, and either may be killed at any time. SIGTERM gives calls in progress 5 seconds to finish.
+The parameters *replicas* (a number) and *class* (*ssd*, *hdd* or *auto*) of a StorageClass give each new volume a storage policy, as
+*dfs policy set* does, before it gets any data. One that is omitted comes from the policy of *--directory*. If the stores cannot meet
+them, CreateVolume fails with RESOURCE_EXHAUSTED, and GetCapacity reports 0.
+
+Neither service keeps state of its own, and either may be killed at any time. SIGTERM gives calls in progress 5 seconds to finish.
 
 The Debian package does not contain this program. docs/kubernetes.md says how to build and deploy it, and lists the parameters of a
 StorageClass.

@@ -91,6 +91,9 @@ Task<void> Controller::createVolume(const v1::CreateVolumeRequest& request,
       existing->limit.inodes != spec.limit.inodes || existing->source != spec.source) {
     fail(grpc::ALREADY_EXISTS, "volume " + spec.id + " exists with another size or source");
   }
+  bool isSame = co_await hasPolicy(*vfs_, existing->root->ino, spec.policy);
+  if (!isSame)
+    fail(grpc::ALREADY_EXISTS, "volume " + spec.id + " exists with another storage policy");
   volume.set_capacity_bytes(existing->limit.bytes);
   co_await directory_.sync();  // an earlier call may have timed out before this step
 }
@@ -173,10 +176,12 @@ Task<void> Controller::getCapacity(const v1::GetCapacityRequest& request,
   for (auto& capability : request.volume_capabilities()) {
     if (capability.has_block()) co_return;
   }
+  PolicyRequest policy;
+  for (const auto& parameter : request.parameters())
+    applyPolicyParameter(parameter.first, parameter.second, policy);
   auto directory = co_await directory_.open();
-  auto space = co_await vfs_->statfs(directory->ino);
-  check(space.err(), "read the free space");
-  response.set_available_capacity(space->bytesFree);
+  auto bytes = co_await bytesFreeFor(*vfs_, directory->ino, policy);
+  response.set_available_capacity(static_cast<int64_t>(bytes));
 }
 
 // --- snapshots ---

@@ -28,9 +28,10 @@ void applyParameter(const std::string& key, const std::string& value, VolumeSpec
     spec.gid = number(10, UINT32_MAX - 1);
   } else if (key == "inodes") {
     spec.limit.inodes = number(10, kQuotaLimitMax);
-  } else {
-    requireArgument(key.starts_with("csi.storage.k8s.io/"),
-                    "unknown parameter " + key + "; there are mode, uid, gid and inodes");
+  } else if (!applyPolicyParameter(key, value, spec.policy)) {
+    requireArgument(
+        key.starts_with("csi.storage.k8s.io/"),
+        "unknown parameter " + key + "; there are mode, uid, gid, inodes, replicas and class");
   }
 }
 

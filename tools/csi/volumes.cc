@@ -48,13 +48,16 @@ Task<void> Volumes::create(VolumeSpec spec) {
   auto name = temporaryName(spec.id);
   auto protection = sweeper_.protect(name);
   auto spot = co_await directory_.locate(kNewArea, name);
+  auto made = co_await tree_.makeDirectory(spot);
+  spot.inode = checked(kj::mv(made), "create the volume");
+  co_await applyPolicy(tree_, (*spot.inode)->ino, spec.policy);
   if (spec.fromVolume) {
     auto snapshot = co_await takeSnapshot(*spec.fromVolume, std::string(kClonePrefix) + name);
     co_await makeCopy(spot, snapshot, kClonePrefix);
   } else if (spec.fromSnapshot) {
     co_await makeCopy(spot, *spec.fromSnapshot, kSnapshotPrefix);
   } else {
-    co_await makeEmpty(spot, spec);
+    co_await setOwnerAndMode(*spot.inode, spec);
   }
   spot = co_await directory_.locate(kNewArea, name);
   if (!spot.inode) fail(grpc::ABORTED, "another controller has removed the unfinished volume");
@@ -70,14 +73,12 @@ Task<void> Volumes::create(VolumeSpec spec) {
   KJ_LOG(INFO, "volume created", spec.id.c_str(), spec.limit.bytes, spec.source.c_str());
 }
 
-Task<void> Volumes::makeEmpty(Spot spot, VolumeSpec spec) {
-  auto root = co_await tree_.makeDirectory(kj::mv(spot));
-  check(root.err(), "create the volume");
+Task<void> Volumes::setOwnerAndMode(HeldInode root, VolumeSpec spec) {
   SetAttr set{.mode = true,
               .uid = true,
               .gid = true,
               .to = {.mode = spec.mode, .uid = spec.uid, .gid = spec.gid}};
-  auto changed = co_await tree_.vfs().setattr((*root)->ino, set, nullptr, tree_.caller());
+  auto changed = co_await tree_.vfs().setattr(root->ino, set, nullptr, tree_.caller());
   check(changed.err(), "set the owner and mode of the volume");
 }
 

@@ -4,9 +4,11 @@
 // Thread: the loop's. Owner: Controller, which keeps conflicting calls apart. Errors: as in status.h.
 // Invariants:
 //   1. A volume gets its name only when its contents and its quota are durable.
+//      It has its storage policy before any contents.
 //   2. A directory that the driver has not created is no volume, and is left alone.
 
 #include "tools/csi/sweeper.h"
+#include "tools/csi/volume_policy.h"
 
 namespace dfs::csi {
 
@@ -23,6 +25,7 @@ struct VolumeSpec {
   std::string source;  // stored, to recognize a repeat: "nothing", "snapshot ID" or "volume ID"
   std::optional<SnapshotInfo> fromSnapshot;
   std::optional<HeldInode> fromVolume;
+  PolicyRequest policy;
 };
 
 class Volumes {
@@ -40,7 +43,7 @@ class Volumes {
   Task<SnapshotInfo> takeSnapshot(HeldInode root, std::string name);
 
  private:
-  Task<void> makeEmpty(Spot spot, VolumeSpec spec);
+  Task<void> setOwnerAndMode(HeldInode root, VolumeSpec spec);
   Task<void> makeCopy(Spot spot, SnapshotInfo snapshot, std::string_view prefix);
 
   VolumeDirectory& directory_;

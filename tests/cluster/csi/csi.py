@@ -149,6 +149,17 @@ def contents(volume):
             for p in [top, *top.rglob('*')]}
 
 
+def stores_of(file):
+    """The distinct sets of stores that hold its blocks."""
+    with open(file, 'rb') as opened:
+        os.fsync(opened.fileno())
+    return {frozenset(copy['store'] for copy in block['copies']) for block in json.loads(dfs('where', '--json', file))['blocks']}
+
+
+def replicas_of(file):
+    return {len(stores) for stores in stores_of(file)}
+
+
 def is_swept():
     return not os.listdir(VOLUMES / '.new') and not os.listdir(VOLUMES / '.deleted')
 
@@ -221,6 +232,9 @@ class Requests(CsiTest):
             self.expect('INVALID_ARGUMENT', create, 'a', volume_capabilities=[with_flags(option)])
         for parameters in {'mode': '8'}, {'uid': '-1'}, {'gid': '4294967296'}, {'inodes': ''}, {'other': '1'}:
             self.expect('INVALID_ARGUMENT', create, 'a', parameters=parameters)
+        for parameters in *({'replicas': bad} for bad in ('0', '', '-1', '2x', '99', '257')), {'class': 'nvme'}, {'class': ''}:
+            self.expect('INVALID_ARGUMENT', create, 'a', parameters=parameters)
+            self.expect('INVALID_ARGUMENT', controller.GetCapacity, parameters=parameters)
         self.expect('INVALID_ARGUMENT', create, 'a', -1)
         self.expect('INVALID_ARGUMENT', create, 'a', capacity_range={'required_bytes': 2, 'limit_bytes': 1})
         self.expect('INVALID_ARGUMENT', controller.send, '/csi.v1.Controller/CreateVolume', b'\xff\xff')
@@ -346,6 +360,56 @@ class Volumes(CsiTest):
         self.assertTrue(rounds == sorted(rounds, reverse=True) and rounds[0] - rounds[-1] <= 1, rounds)
         self.assertEqual(snapshot_ids(), [])
         self.expect('OUT_OF_RANGE', create, 'c', MIB, volume='a')
+
+
+class Policies(CsiTest):
+    """The cluster has an SSD and a hard disk, and two replicas by default."""
+
+    def test_parameters_decide_where_the_data_is(self):
+        for name in 'ssd', 'hdd':
+            for _ in range(2):
+                create(name, parameters={'replicas': '1', 'class': name})
+            (VOLUMES / name / 'file').write_bytes(os.urandom(9 * MIB))
+        self.assertEqual([stores_of(VOLUMES / name / 'file') for name in ('ssd', 'hdd')], [{frozenset([s])} for s in ('store1', 'store2')])
+        create('plain')
+        for name, parameters in ('ssd', {}), ('ssd', {'replicas': '2'}), ('ssd', {'class': 'hdd'}), ('plain', {'replicas': '1'}):
+            self.expect('ALREADY_EXISTS', create, name, parameters=parameters)
+
+    def test_a_copy_follows_its_own_class(self):
+        create('single', parameters={'replicas': '1'})
+        (VOLUMES / 'single/file').write_bytes(os.urandom(5 * MIB))
+        os.link(VOLUMES / 'single/file', VOLUMES / 'single/link')
+        take_snapshot('s', 'single')
+        create('clone', volume='single')
+        create('restored', snapshot='s', parameters={'replicas': '2'})
+        create('back', volume='clone', parameters={'replicas': '1'})
+        for name, replicas in ('single', 1), ('clone', 2), ('restored', 2), ('back', 1):
+            self.assertEqual((replicas_of(VOLUMES / name / 'file'), contents(name)), ({replicas}, contents('single')), name)
+
+    def test_what_the_stores_cannot_meet_is_refused(self):
+        for parameters in {'replicas': '3'}, {'class': 'ssd'}:
+            self.expect('RESOURCE_EXHAUSTED', create, 'a', parameters=parameters)
+            self.assertEqual(controller.GetCapacity(parameters=parameters).available_capacity, 0)
+        self.assertEqual(volume_ids(), [])
+
+    def test_capacity_follows_the_parameters_and_the_quota(self):
+        def capacity(**parameters):
+            return controller.GetCapacity(parameters=parameters).available_capacity
+        self.assertAlmostEqual(capacity(replicas='1', mode='0700') / capacity(), 2, delta=0.3)
+        dfs('quota', 'set', VOLUMES, '8M')
+        self.assertEqual(capacity(replicas='1'), 8 * MIB)
+        dfs('quota', 'rm', VOLUMES)
+
+    def test_an_omitted_parameter_is_inherited(self):
+        controller.GetCapacity()
+        dfs('policy', 'set', VOLUMES, '--replicas', '1', '--yes')
+        create('a', parameters={'class': 'hdd'})
+        create('b')
+        for name in 'ab':
+            (VOLUMES / name / 'file').write_text('data')
+        self.assertEqual((stores_of(VOLUMES / 'a/file'), replicas_of(VOLUMES / 'b/file')), ({frozenset(['store2'])}, {1}))
+        controller.DeleteVolume(volume_id='b')
+        dfs('policy', 'rm', VOLUMES, '--yes')
 
 
 class Mounts(CsiTest):

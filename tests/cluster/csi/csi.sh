@@ -4,7 +4,7 @@
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../lib.sh"
 [ -x "$DFS_BUILD/tools/dfs-csi" ] || fail "dfs-csi is not built: configure with -DDFS_CSI=ON"
-up --closed --stores 2 --mounts 1 --replicas 2
+up --closed --stores 2 --classes ssd,hdd --mounts 1 --replicas 2
 ask invite client 2> /dev/null | DFS_KEYS=$ROOT/client-keys "$DFS" join --key-only > /dev/null
 protoc -I "$here/../.." --python_out "$ROOT" "$here"/../../tools/csi/*.proto
 

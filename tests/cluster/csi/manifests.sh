@@ -6,6 +6,8 @@ render() { KUBECONFIG=/dev/null kubectl kustomize "$here/../../packaging/$1"; }
 {
   for part in kubernetes{,/example,/csi,/csi/example}; do render "$part"; echo ---; done
   cat "$here/../../packaging/kubernetes/csi/snapshot-class.yaml"
+  echo ---
+  cat "$here/../../packaging/kubernetes/csi/policy-classes.yaml"
 } > "$ROOT/all.yaml"
 python3 "$here/csi/manifests.py" < "$ROOT/all.yaml"
 
