@@ -12,8 +12,8 @@ interface Admin {
   view @1 () -> (view :T.View);
   resolve @2 (path :Data) -> (err :T.Errno, attr :T.Attr);
   # From the root, symlinks not followed.
-  rows @3 (ino :UInt64, first :UInt64, count :UInt32) -> (err :T.Errno, rows :List(T.Row), atEnd :Bool);
-  # As published; recalls nothing.
+  rows @3 (ino :UInt64, first :UInt64, count :UInt32) -> (err :T.Errno, rows :List(T.Row), atEnd :Bool, policy :T.StoragePolicy);
+  # As published; recalls nothing. policy: the one that applies to the file, in the answer for `first` 0; absent: the default.
   check @4 (cursor :Data) -> (problems :List(Problem), next :Data, inodes :UInt64, rows :UInt64);
   # One bounded piece of a check of the store against itself; empty `next`: that was the last.
   struct Problem { text @0 :Text; severity @1 :Severity; }
@@ -86,4 +86,7 @@ interface Admin {
   # With writtenIn, only the snapshots that a write in that epoch has damaged. more: how many paths were left out.
   load @16 () -> (json :Text);
   # What the busiest clients are doing, by user and program: common/status/load.h.
+  purge @18 (uses :List(BlockUse)) -> (err :T.Errno, purged :UInt32, kept :UInt32);
+  # Drops from history the files and versions that have no name and still have these rows (J9). At most kPastPerCommandMax.
+  # purged: entries; call again until it is 0. kept: files that stay because their older versions are found through them.
 }

@@ -55,7 +55,7 @@ Task<Outcome<std::vector<TreeEntry>>> DirectoryReader::next(uint32_t entriesMax)
     if (page->cookie == 0) co_return std::vector<TreeEntry>();
     for (auto& name : page->bare) {
       auto looking = viewer ? vfs.past().userView().lookup(directory_->ino, name, false, *viewer)
-                            : vfs.lookup(directory_->ino, name);
+                            : vfs.lookup(directory_->ino, name, entries_ == Entries::AS_SAVED);
       auto found = co_await hold(tree_.host(), kj::mv(looking));
       if (found.err() == Errno::NO_ENT) continue;  // it went meanwhile
       if (!found.ok()) co_return found.err();

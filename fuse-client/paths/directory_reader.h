@@ -17,7 +17,11 @@ struct TreeEntry {
 
 class DirectoryReader {
  public:
-  enum class Entries { STORED, WITH_SNAPSHOTS };  // of a real directory named `.snap`
+  enum class Entries {
+    STORED,
+    WITH_SNAPSHOTS,  // of a real directory named `.snap`
+    AS_SAVED,        // as STORED, but does not wait for the mounts that write files (Vfs::lookup())
+  };
   DirectoryReader(Tree& tree, HeldInode directory, Entries entries = Entries::STORED)
       : tree_(tree), directory_(kj::mv(directory)), entries_(entries) {}
 

@@ -4,6 +4,7 @@
 #include "common/base/limits.h"
 #include "nameserver/meta/block_references.h"
 #include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/preimages.h"
 
 #include <algorithm>
@@ -48,6 +49,7 @@ class Admin::Server final : public schema::Admin::Server {
   DFS_FORWARD(giveUpDisk, GiveUpDisk)
   DFS_FORWARD(order, Order)
   DFS_FORWARD(discard, Discard)
+  DFS_FORWARD(purge, Purge)
   DFS_FORWARD(dump, Dump)
   DFS_FORWARD(backUp, BackUp)
 #undef DFS_FORWARD
@@ -132,6 +134,8 @@ Task<void> Admin::rows(Ctx<schema::Admin::RowsParams, schema::Admin::RowsResults
   auto rows = queries_.rows(InodeId(params.getIno()), params.getFirst(), UINT64_MAX, max);
   results.setErr(rows.err());
   if (!rows.ok()) co_return;
+  if (params.getFirst() == 0)
+    toWire(meta::policyOf(queries_.store(), InodeId(params.getIno())), results.initPolicy());
   results.setAtEnd(rows->size() < max);
   auto list = results.initRows(static_cast<unsigned>(rows->size()));
   for (unsigned i = 0; i < list.size(); ++i) toWire((*rows)[i], list[i]);

@@ -19,7 +19,7 @@ The cluster is selected by *--root*, *--nameserver*, a path inside a mount, DFS_
 *--version*
 	Print the version and exit.
 
-All commands take the next two options, except *init*, *join*, *leave*, *load*, *rescue*, *stats*, *bench*, *why*, *sync*, *umount*,
+All commands take the next two options, except *init*, *join*, *leave*, *node add*, *load*, *rescue*, *stats*, *bench*, *why*, *sync*, *umount*,
 *remount*, *dev*, *config* and *version*:
 
 *--root* _DIR_
@@ -32,7 +32,7 @@ In a secure cluster, commands need this machine's key, which only root can read.
 
 # DFS INIT
 
-Creates a secure cluster on this machine: writes the configuration in /etc/dfs, starts a name server and a store, and mounts. It prints
+Creates a secure cluster on this machine: writes the configuration in /etc/dfs, starts a name server and a store for each disk, and mounts. It prints
 the recovery phrase (see *DFS SECURITY*), and a command with which two more servers can join within an hour. It needs root, and first checks ports, disks, FUSE and the machine's address. If a step fails or a
 signal arrives, the changes are rolled back. It never creates a cluster on a machine that has the configuration or data of another
 (exit code 8).
@@ -56,11 +56,19 @@ option that contradicts them is an error.
 	The name of this machine's name server, store and failure domain. The default is the host name.
 
 *--port* _PORT_
-	The name server's port (7400). The store uses _PORT_+10, and the status pages _PORT_+80 on loopback.
+	The name server's port (7400). The stores use _PORT_+10, _PORT_+11 and so on, and the status pages _PORT_+80 on loopback.
 
 *--name-data* _DIR_, *--store-data* _DIR_
 	Directories for metadata (/var/lib/dfs/name) and file data (/srv/dfs/store). Each must be empty or not exist, and have 256 MiB free.
-	Existing metadata, as after *dfs load*, is used only if its directory is given here.
+	Existing metadata, as after *dfs load*, is used only if its directory is given here. A directory is refused (exit code 8) if
+	/etc/fstab has a disk for it that is not mounted.
+
+	Repeat *--store-data* for each disk, up to 60. The stores are called _NAME_, _NAME_-b, _NAME_-c and so on; the second has the file
+	/etc/dfs/store-b.toml and the unit *dfs-storaged@b*. Each store's class is detected and printed; _DIR_*:ssd* or _DIR_*:hdd* sets it. A
+	directory that exists under the whole name, or a name that ends in a slash, is taken literally. Two stores on one file system get a warning.
+
+	A repeated command starts all stores in /etc/dfs, named or not, and warns of those whose disk is missing. It adds stores for further
+	directories only if it also names that of the first store; otherwise use *dfs node add*.
 
 *--mount* _DIR_, *--no-mount*
 	Where to mount (/mnt/dfs); or do not mount.
@@ -92,7 +100,7 @@ After the cluster has moved, this tells the machine the new addresses, and updat
 
 It works like
 *dfs init*, and also checks that this machine can connect to every daemon. If the cluster then cannot connect to the new daemons,
-they are removed again. It starts a store and mounts. It also runs a name server if the cluster has fewer than three, or has an
+they are removed again. It starts the stores and mounts. It also runs a name server if the cluster has fewer than three, or has an
 unreachable one with this machine's name, which is replaced. It waits up to 10 seconds for missing replicas to reach a new store.
 
 If this machine's name server is no longer a member, its data is renamed to _DIR.removed_, and it either joins as a new member or is
@@ -116,7 +124,7 @@ leader; without a leader the exit code is 6.
 
 *--new-store*
 	Replace the cluster's store of this name, whose disk is lost. Without this option an empty directory is treated as a disk that is
-	not mounted.
+	not mounted. If several stores lack their data, name the lost ones with *--store-data*.
 
 *--key-only*
 	Only get the key. Without root it is saved in your own key directory (see *FILES*). This is implied while the cluster is being
@@ -233,7 +241,8 @@ Only the leader can say ok: if just a follower answers, the health is unknown.
 
 # DFS WHERE PATH
 
-Shows a file's blocks, their chains, and the stores that hold them. With *--root* or *--nameserver* the path is relative to the
+Shows a file's policy and its blocks, each with its chain, its pool (class/replicas), and the stores that hold it. A block whose pool does
+not meet the policy is marked MISPLACED. With *--root* or *--nameserver* the path is relative to the
 cluster's root. Data that has not been synced yet is not shown.
 
 *--json*
@@ -274,10 +283,18 @@ Damage in a snapshot is listed as _DIR_/.snap/_NAME_/_PATH_, and is an error unt
 
 # DFS NODE
 
-Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount may follow. Adding a store needs no command.
+Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount may follow.
+
+*dfs node add* _DIR_[*:ssd*|*:hdd*] [*--name* _NAME_] [*--port* _PORT_] [*--new-store*] [*--no-systemd*]
+	Add a store to this machine, which must be in the cluster, as *--store-data* of *dfs init* does. It gets the next unused name and port,
+	and the host, zone and network addresses of the machine's first store. Data is rebalanced to it. It needs root, is rolled back if a step
+	fails, and is safe to repeat. *--new-store* replaces the store that was in _DIR_, whose disk is lost.
+
+*dfs node class* _STORE_ *ssd*|*hdd*
+	Correct its class, which was recorded at its first start. Where classes are in use, its data is exchanged for that of the new class.
 
 *dfs node ls* [_STORE_] [*--json*]
-	Show each store's usage and activity: the data left to move, the estimated time, and the reason if nothing is moving.
+	Show each store's class, usage and activity: the data left to move, the estimated time, and the reason if nothing is moving.
 
 *dfs node drain* _STORE_ [*--cancel*]
 	Move its data to other stores while it stays online. The drain continues across restarts. With *--cancel* the store stays, and
@@ -292,7 +309,19 @@ Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount
 	meanwhile.
 
 *-y*, *--yes*
-	Proceed. Without this, *drain* and *remove* only show their plan.
+	Proceed. Without this, *class*, *drain* and *remove* only show their plan.
+
+# DFS CLASSES [PATH]
+
+Shows the stores, hosts and space of each storage class, and whether classes are in use: small files then go to SSDs, and large ones to hard
+disks. That needs stores of each class on enough hosts and zones for all replicas. Sizes are of file data, at the cluster's replica count.
+
+*--json*
+	Print JSON: *classes* as in *dfs status --json*, *usesClasses* and *inEffect*.
+
+*dfs classes on* [*-y*|*--yes*] [*--force*]
+	Turn classes on, for good, in a cluster from before version 0.10.0; newer ones start with them. It shows how much data will move, and
+	asks. Without a terminal it proceeds only with *--yes*. Refused (exit code 8) without *--force* while the class of a store is not known.
 
 # DFS GROUP
 
@@ -348,6 +377,7 @@ what differs until an upgrade is complete.
 
 Prints the number of replicas of each block, or changes it to _N_ (1 to 7) while the cluster is online. The change covers existing
 data, runs in the background and continues across restarts. After an increase, *dfs health* warns until all replicas exist.
+Directories whose policy has a count of its own (*dfs policy*) are not affected.
 
 A surplus replica is deleted only while _N_ others are in service and not known to be damaged. Run a scrub before going down to 1.
 The count is part of the metadata: *dfs load* restores the count of the backup.
@@ -694,7 +724,7 @@ age like 90s, 2h or 3d by this machine's clock. In a mount, _DIR_/.snap/_TIME_ i
 there. *--at* also accepts the name of a snapshot of an existing directory on the path; of several with that name, the nearest counts.
 
 Other users cannot read root's key for a secure cluster, nor access the sockets of an embedded or dev cluster that root has started. Given paths inside one mount, the mount
-runs *trash*, *log*, *restore*, *keep*, *ls*, *cat*, *info*, *du*, *quota* and *snapshot* (except *run*) on their behalf,
+runs *trash*, *log*, *restore*, *keep*, *ls*, *cat*, *info*, *du*, *quota*, *policy* and *snapshot* (except *run*) on their behalf,
 with their permissions and without showing progress,
 up to 8 at a time per user. Once 32 are running, only users with none running can start one, up to 128. A *subuid*(5) range counts
 as one user. Other commands that contact such a cluster need root.
@@ -807,6 +837,48 @@ unrestricted machine.
 	Print JSON: path, bytes, inodes, limitBytes and limitInodes (0: none), enclosing, and complete (false while still counting).
 	default says that the limits are the parent's eachLimitBytes and eachLimitInodes.
 
+# DFS POLICY
+
+A storage policy sets the replica count and the class of disks for a directory tree; the nearest one applies. Between different policies
+*rename*(2) and *link*(2) fail with EXDEV, so *mv*(1) copies. *set*, *rm* and *apply* are for administrators, as with *dfs quota*.
+
+*dfs policy set* _DIR_... [*--replicas* _N_|*default*] [*--class* *ssd*|*hdd*|*auto*] [*-y*]
+	Sets the policy for data that is written from now on. An omitted option is copied from the policy that applies there now. *default*
+	follows *dfs replicas*. *auto* puts files of up to 256 KiB on SSDs and larger ones on hard disks, and spills from a full class into the
+	other. Prints the usable space, the failures that the data survives, and an upper bound of the data that is not converted yet.
+	Refuses what the stores cannot meet (exit code 1). Asks before it lowers redundancy; without a terminal that needs *--yes* (exit code 8).
+
+*dfs policy show* [_DIR_...]
+	Shows the policy that applies, the directory that has it, space and tolerated failures, and the misplaced data under that policy as
+	of the leader's last scan.
+
+*dfs policy ls* [_DIR_...]
+	Lists the policies at and below the directory, on directories that you can reach.
+
+*dfs policy rm* _DIR_... [*-y*]
+	Removes the directory's own policy, and asks as *set* does. The exit code is 4 if it has none.
+
+*dfs policy apply* _DIR_ [*-y*] [*--force*] [*--round* _SIZE_] [*-q*] [*-v*]
+	Rewrites the misplaced blocks of the files below _DIR_, online, each to its file's policy. Contents and times stay. It shows a plan and
+	asks; without a terminal or *--yes* it stops there. A second run skips what is in place. Exit code 3: the files named on stderr were
+	skipped. Snapshots and old versions keep the old blocks, and copies stop sharing blocks.
+
+	Older metadata backups lose the converted files. So it takes a backup first, and keeps the old blocks of each round until it has taken
+	another, also when it is interrupted. A round is _SIZE_ (256G), and at most a quarter of the free space. If no backup can be taken, as
+	with a client's key, it refuses (exit code 8) or stops; *--force* goes on regardless.
+
+*dfs policy wait* _DIR_ [*--timeout* _DURATION_]
+	Waits until no file below _DIR_ is misplaced, and the chains of their pools have all replicas in service. Exit code 1: files are
+	misplaced, and no *apply* has been running for 3 seconds. Exit code 7: the timeout has passed, or without one, an hour without progress.
+	A walk of the tree that has begun is finished first. A restricted machine sees only misplaced files, and waits while they get fewer.
+
+*--json*
+	Print JSON, and never ask. *set*, *rm*, *show*, *ls*: path, replicas (0: the cluster's count), class. All but *ls*: effectiveReplicas,
+	bytes, bytesFree, diskFailures, hostFailures, obstacle. *set*, *rm*: unconvertedBytesMax. *show*, *ls*: misplacedBytes,
+	underReplicatedBytes, scanned (false: these may be too low). *show*: default, own, source.
+	*apply*, *wait*: path, and of the misplaced data files, bytes and underReplicatedBytes. *apply*: convertedFiles, convertedBytes,
+	skipped, skippedPaths (the first 1,000). *wait*: met, incompleteChains, applyRunning.
+
 # DFS SNAPSHOT
 
 A snapshot is an atomic, read-only copy of a directory tree, at _DIR_/.snap/_NAME_. It is kept until it is removed, even if _DIR_ is
@@ -857,7 +929,7 @@ deleted. The directory's owner can take one; where a quota or an enforced retent
 
 # DFS SETTINGS DIR
 
-Prints the quotas, snapshot schedules and retention rules at and below _DIR_ as a script: *sh* _FILE_ _COPY_ sets them on a restored copy.
+Prints the storage policies, quotas, snapshot schedules and retention rules at and below _DIR_ as a script: *sh* _FILE_ _COPY_ sets them on a restored copy.
 For administrators.
 
 # DFS MIRROR
@@ -983,6 +1055,9 @@ holds the whole cluster.
 	Create a cluster, or restart its stopped processes. *--nameservers* _N_ (1 to 7), *--stores* _N_, *--mounts* _N_ (at DIR/mount1 ...)
 	and *--replicas* _N_ set its size. An existing cluster keeps its replica count, with a warning if _N_ differs. It grows to a
 	higher *--nameservers* while it runs.
+
+	*--classes* _LIST_ and *--hosts* _LIST_ give each store in turn a class and a pretended host, and are repeated as needed. Three hybrid
+	machines are *--stores 6 --classes ssd,hdd --hosts a,a,b,b,c,c*.
 
 	With *--closed* the new cluster is secure, and its processes authenticate with TLS. They share one key, in DFS_KEYS if that is set and
 	otherwise in _DIR_/keys. The token for the status pages is in the file _status-token_ beside the key. Its stores are reached

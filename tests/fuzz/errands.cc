@@ -33,6 +33,12 @@ DFS_UNCALLED_STEP(scheduleSnapshots)
 DFS_UNCALLED_STEP(holdSnapshot)
 DFS_UNCALLED_STEP(releaseSnapshot)
 DFS_UNCALLED_STEP(diffSnapshots)
+DFS_UNCALLED_STEP(setPolicy)
+DFS_UNCALLED_STEP(showPolicy)
+DFS_UNCALLED_STEP(listPolicies)
+DFS_UNCALLED_STEP(removePolicy)
+DFS_UNCALLED_STEP(applyPolicies)
+DFS_UNCALLED_STEP(awaitPolicies)
 // NOLINTEND(performance-unnecessary-value-param)
 
 namespace dfs::fuzz {

@@ -44,10 +44,10 @@ void groupVerbs(CLI::App& app) {
   group("Status and diagnosis commands",
         {"status", "health", "where", "top", "stats", "why", "locks", "bench", "version"});
   group("Administration commands",
-        {"fsck", "give-up-disk", "node", "group", "upgrade", "replicas", "scrub", "limit"});
+        {"fsck", "lost", "give-up-disk", "node", "classes", "group", "upgrade", "replicas", "scrub", "limit"});
   group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir"});
   group("Trash and version commands", {"trash", "log", "restore", "keep"});
-  group("Quota and snapshot commands", {"du", "quota", "snapshot"});
+  group("Quota, policy and snapshot commands", {"du", "quota", "policy", "snapshot"});
   group("Mount commands", {"sync", "remount", "umount"});
   group("Backup and recovery commands", {"mirror", "settings", "dump", "load", "rescue"});
   group("HTTP commands", {"serve", "token"});
@@ -105,10 +105,12 @@ int run(int argc, char** argv) {
   addHealth(tool);
   addWhere(tool);
   addFsck(tool);
+  addLost(tool);
   addTransfer(tool);
   addFiles(tool);
   addPast(tool);
   addQuota(tool);
+  addPolicy(tool);
   addSnapshot(tool);
   addMirror(tool);
   addSync(tool);
@@ -122,6 +124,7 @@ int run(int argc, char** argv) {
   addUmount(tool);
   addGiveUpDisk(tool);
   addNode(tool);
+  addClasses(tool);
   addGroup(tool);
   addUpgrade(tool);
   addReplicas(tool);

@@ -89,9 +89,10 @@ std::string defaultPlace(const Where& where) {
 
 void refuseClosedSockets(const std::vector<std::string>& nameservers) {
   if (!areClosedSockets(nameservers)) return;
-  failCommand(kExitDenied,
-              "this needs root here: the cluster's sockets are closed to you. With paths inside "
-              "one mount, trash, log, restore, keep, ls, cat, info, du, quota and snapshot do not");
+  failCommand(
+      kExitDenied,
+      "this needs root here: the cluster's sockets are closed to you. With paths inside "
+      "one mount, trash, log, restore, keep, ls, cat, info, du, quota, policy and snapshot do not");
 }
 
 Time timeCalled(const std::string& word) {

@@ -4,6 +4,7 @@
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/verb.h"
 
+#include <algorithm>
 #include <charconv>
 #include <iostream>
 
@@ -50,7 +51,12 @@ int runReplicas(Where where, ReplicasRequest asked) {
   request.setReplicas(wanted);
   request.setForce(asked.force);
   request.setPlanOnly(planOnly);
-  return reportOrder(cluster.ask(request.send()), planOnly);
+  auto hasOwnCount = [](auto& chain) { return chain.second.pool.replicas != 0; };
+  bool hasOwnCounts = std::ranges::any_of(cluster.view().chains, hasOwnCount);
+  auto code = reportOrder(cluster.ask(request.send()), planOnly);
+  if (hasOwnCounts)
+    std::cout << "directories with a count of their own are not affected; see `dfs policy ls`\n";
+  return code;
 }
 
 }  // namespace
@@ -64,7 +70,9 @@ void addReplicas(Tool& tool) {
   verb->add_flag("-y,--yes", asked->yes, "Lower the count; without this only the plan is shown");
   verb->add_flag("--force", asked->force,
                  "Raise it even if there are too few stores or too little space");
-  verb->footer("Example:\n  dfs replicas 3 /mnt/dfs\n  dfs replicas 2 /mnt/dfs --yes");
+  verb->footer(
+      "Directories whose policy has a replica count of its own are not affected.\n"
+      "Example:\n  dfs replicas 3 /mnt/dfs\n  dfs replicas 2 /mnt/dfs --yes");
   tool.setAction(verb, [&tool, asked]() { return runReplicas(tool.where, *asked); });
 }
 

@@ -46,10 +46,12 @@ void addStatus(Tool& tool);
 void addHealth(Tool& tool);
 void addWhere(Tool& tool);
 void addFsck(Tool& tool);
+void addLost(Tool& tool);
 void addTransfer(Tool& tool);
 void addFiles(Tool& tool);
 void addPast(Tool& tool);
 void addQuota(Tool& tool);
+void addPolicy(Tool& tool);
 void addSnapshot(Tool& tool);
 void addSnapshotRun(Tool& tool, CLI::App& snapshot);
 void addMirror(Tool& tool);
@@ -64,6 +66,8 @@ void addRemount(Tool& tool);
 void addUmount(Tool& tool);
 void addGiveUpDisk(Tool& tool);
 void addNode(Tool& tool);
+void addNodeAdd(Tool& tool, CLI::App& node);
+void addClasses(Tool& tool);
 void addGroup(Tool& tool);
 void addUpgrade(Tool& tool);
 void addReplicas(Tool& tool);
@@ -86,7 +90,7 @@ using StoreRenderer = std::string (*)(const std::vector<status::Store>& stores);
 void listStores(Tool& tool, CLI::App* verb, StoreRenderer render);
 // Makes it a verb that lists the stores of the name server's status, as a table or with --json.
 
-int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly);
+int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly, bool hintsAtYes = true);
 // Prints the answer and returns the exit code. Throws (unsafe, failed) if the order was refused.
 
 inline constexpr uint64_t kAnswerMs = 30'000;  // how long a command waits for one answer
@@ -100,6 +104,8 @@ class ClusterClient {
   explicit ClusterClient(const Where& where, uint64_t wholeMs = 0);
   // Throws DISCONNECTED (exit code 6) if it cannot be reached, or else the first question does. `wholeMs`: for all that this client
   // does; 0: no such limit.
+  ClusterClient(const std::vector<std::string>& nameservers, kj::AsyncIoContext& io);
+  // On the thread's existing event loop, which outlives it.
   ~ClusterClient() noexcept(false);
   KJ_DISALLOW_COPY(ClusterClient);
 
@@ -125,6 +131,7 @@ class ClusterClient {
   }
 
  private:
+  void link(const std::vector<std::string>& addresses);
   kj::Promise<void> late();
 
   struct Impl;

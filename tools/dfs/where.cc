@@ -2,6 +2,7 @@
 #include "common/text/name_text.h"
 #include "tools/dfs/aside.h"
 #include "tools/dfs/verb.h"
+#include "tools/files/policies.h"
 #include "tools/status/store_text.h"
 
 #include <errno.h>
@@ -54,7 +55,17 @@ struct FileBlock {
   uint32_t bytes;
 };
 
-Json blockJson(const View& view, const FileBlock& row) {
+Json placementJson(StorageClass storageClass, uint8_t replicas, const char* ofAny) {
+  return {{"class", storageClass == StorageClass::ANY ? ofAny : className(storageClass)},
+          {"replicas", replicas}};
+}
+
+const char* classOfStore(const NodeInfo* node) {
+  bool isKnown = node != nullptr && node->storageClass != StorageClass::ANY;
+  return isKnown ? className(node->storageClass) : "?";
+}
+
+Json blockJson(const View& view, const FileBlock& row, StoragePolicy policy) {
   auto id = row.id;
   Json block = {{"index", row.index},
                 {"block", id.value},
@@ -63,25 +74,35 @@ Json blockJson(const View& view, const FileBlock& row) {
                 {"copies", Json::array()}};
   if (auto chain = view.chain(id.chain())) {
     block["epoch"] = chain->epoch;
+    block["pool"] = placementJson(chain->pool.storageClass, chain->pool.replicas, "any");
+    block["misplaced"] = !policy.accepts(chain->pool);
     for (auto& m : chain->members) {
       auto node = view.node(m.node);
       block["copies"].push_back({{"store", node == nullptr ? "?" : node->name},
                                  {"host", node == nullptr ? "?" : node->host},
+                                 {"class", classOfStore(node)},
                                  {"state", wordOf(m.state)}});
     }
   }
   return block;
 }
 
-void printBlock(const View& view, const FileBlock& block) {
+void printBlock(const View& view, const FileBlock& block, StoragePolicy policy) {
   std::cout << "  block " << block.index << "  id " << block.id.value << "  " << block.bytes
             << " bytes  chain " << block.id.chain().value;
   if (auto chain = view.chain(block.id.chain())) {
+    auto pool = chain->pool;
+    std::cout << "  pool "
+              << (pool.storageClass == StorageClass::ANY ? "any" : className(pool.storageClass))
+              << "/" << (pool.replicas == 0 ? "default" : std::to_string(pool.replicas));
     for (auto& m : chain->members) {
       auto node = view.node(m.node);
-      std::cout << "  " << (node == nullptr ? "?" : node->name) << " (" << memberStateText(m.state)
-                << ")";
+      std::cout << "  " << (node == nullptr ? "?" : node->name) << " (" << memberStateText(m.state);
+      if (node != nullptr && node->storageClass != StorageClass::ANY)
+        std::cout << ", " << className(node->storageClass);
+      std::cout << ")";
     }
+    if (!policy.accepts(pool)) std::cout << "  MISPLACED";
   }
   std::cout << "\n";
 }
@@ -94,6 +115,7 @@ int run(const Where& where, bool json) {
   }
   auto view = cluster.view();
   std::vector<FileBlock> blocks;
+  StoragePolicy policy;
   uint64_t next = 0;
   for (bool atEnd = false; !atEnd;) {
     auto request = cluster.admin().rowsRequest();
@@ -106,6 +128,7 @@ int run(const Where& where, bool json) {
                   "the name server does not know " + where.path + " (yet); `sync` it");
     }
     KJ_REQUIRE(answer.getErr() == Errno::OK, "the name server does not know this inode", ino);
+    if (next == 0) policy = fromWire(answer.getPolicy());
     for (auto row : answer.getRows()) {
       blocks.push_back({row.getIndex(), BlockId(row.getBlock()), row.getEnd()});
       next = row.getIndex() + 1;
@@ -114,13 +137,15 @@ int run(const Where& where, bool json) {
   }
   if (json) {
     auto list = Json::array();
-    for (auto& block : blocks) list.push_back(blockJson(view, block));
+    for (auto& block : blocks) list.push_back(blockJson(view, block, policy));
     Json all = {{"schema", 1}, {"path", where.path}, {"inode", ino}, {"blocks", list}};
+    all["policy"] = placementJson(policy.storageClass, policy.replicas, "auto");
     std::cout << dumped(all) << "\n";
     return kExitOk;
   }
   std::cout << shown(where.path) << ": inode " << ino << ", " << blocks.size() << " blocks\n";
-  for (auto& block : blocks) printBlock(view, block);
+  std::cout << "  policy: " << describePolicy(policy) << "\n";
+  for (auto& block : blocks) printBlock(view, block, policy);
   return kExitOk;
 }
 
@@ -145,7 +170,7 @@ const char* wordOf(MemberState state) {
 void addWhere(Tool& tool) {
   auto json = std::make_shared<bool>(false);
   auto verb = tool.app.add_subcommand(
-      "where", "Show a file's blocks, their chains and the stores that hold them");
+      "where", "Show a file's policy, its blocks, and the stores that hold them");
   addClusterOptions(tool, verb, false);
   verb->add_option(
           "path", tool.where.path,
@@ -153,7 +178,8 @@ void addWhere(Tool& tool) {
       ->required();
   verb->add_flag("--json", *json, "Print JSON");
   verb->footer(
-      "Data that has not been synced yet is not shown.\n"
+      "Data that has not been synced yet is not shown. A block is MISPLACED if its pool\n"
+      "(class/replicas) does not meet the policy; `dfs policy apply` converts it.\n"
       "Example:\n"
       "  dfs where /mnt/dfs/file");
   tool.setAction(verb, [&tool, json]() { return run(tool.where, *json); });

@@ -139,8 +139,9 @@ int runErrand(uint64_t device, uint64_t rootInode) {
   if (!errand.zone.empty()) setenv("TZ", errand.zone.c_str(), 1);
   tzset();
   endWithPeerOrMount(mountProcess);
-  Remote remote(note.nameservers, {note.subdir, note.top},
-                kj::str("dfs for user ", geteuid()).cStr(), &delegation);
+  auto what =
+      kj::str(errand.step == applyPolicies ? kApplySession : "dfs", " for user ", geteuid());
+  Remote remote(note.nameservers, {note.subdir, note.top}, what.cStr(), &delegation);
   if (errand.changes()) remote.tree().prepareForChanges();
   Job job(remote, kj::mv(errand.operands), errand.columns > 0, errand.columns);
   remote.run(work(job, errand, note.path, InodeId(rootInode)));

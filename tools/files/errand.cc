@@ -14,7 +14,9 @@ constexpr FileStep kSteps[] = {listFiles,         describeFile, printFile,      
                                listTrash,         restoreFile,  purgeTrash,      keepPast,
                                showUsage,         setQuota,     showQuota,       listQuotas,
                                listSnapshots,     takeSnapshot, deleteSnapshot,  revertToSnapshot,
-                               scheduleSnapshots, holdSnapshot, releaseSnapshot, diffSnapshots};
+                               scheduleSnapshots, holdSnapshot, releaseSnapshot, diffSnapshots,
+                               setPolicy,         showPolicy,   listPolicies,    removePolicy,
+                               applyPolicies,     awaitPolicies};
 
 ptrdiff_t numberOf(FileStep step) {
   return std::ranges::find(kSteps, step) - kSteps;
@@ -31,6 +33,7 @@ struct FieldWriter {
 
   void field(const std::string& text) { bytes += text + '\0'; }
   void field(std::integral auto number) { field(std::to_string(number)); }
+  void field(StorageClass storageClass) { field(std::string(className(storageClass))); }
   void field(const Operand& operand) { fields(operand.given, operand.path); }
   template <typename T> void field(const std::optional<T>& value) {
     field(value.has_value());
@@ -59,6 +62,11 @@ struct FieldReader {
     expect(error == std::errc() && *end == '\0');
   }
   void field(bool& flag) { flag = next<int>() != 0; }
+  void field(StorageClass& storageClass) {
+    auto parsed = parseClass(next<std::string>());
+    expect(parsed.has_value());
+    storageClass = *parsed;
+  }
   void field(Operand& operand) { fields(operand.given, operand.path); }
   template <typename T> void field(std::optional<T>& value) {
     if (next<bool>()) value = next<T>();
@@ -74,6 +82,8 @@ void eachField(auto& coder, Errand& errand) {
   if (numberOf(errand.step) < numberOf(showUsage)) return;
   coder.fields(o.bytesMax, o.inodesMax, o.exactBytes, o.depth, o.snapshot, o.everySec, o.keep);
   if (errand.step == diffSnapshots) coder.fields(o.otherSnapshot, o.nulTerminated);
+  if (numberOf(errand.step) < numberOf(setPolicy)) return;
+  coder.fields(o.replicas, o.storageClass, o.roundBytes, o.timeoutSec);
 }
 
 void eachOptionalField(auto& coder, Errand& errand) {
@@ -97,9 +107,9 @@ bool namesFile(const std::string& zone) {
 }  // namespace
 
 bool Errand::changes() const {
-  constexpr FileStep kChanging[] = {restoreFile,  purgeTrash,     setQuota,
-                                    takeSnapshot, deleteSnapshot, revertToSnapshot,
-                                    holdSnapshot, releaseSnapshot};
+  constexpr FileStep kChanging[] = {restoreFile,    purgeTrash,       setQuota,     takeSnapshot,
+                                    deleteSnapshot, revertToSnapshot, holdSnapshot, releaseSnapshot,
+                                    setPolicy,      removePolicy,     applyPolicies};
   if (step == revertToSnapshot && options.dryRun) return false;
   return std::ranges::count(kChanging, step) > 0 || options.setsRule() || options.keep;
 }

@@ -4,6 +4,7 @@
 // Thread: the loop's. The job and the options outlive the promise.
 // Errors: told to the job, or thrown as failCommand() does.
 
+#include "common/base/storage_policy.h"
 #include "tools/files/job.h"
 
 namespace dfs {
@@ -38,6 +39,12 @@ struct FileOptions {
   bool dryRun = false;                     // snapshot restore
   std::optional<uint32_t> everySec, keep;  // schedule; keep 0 ends it, or without everySec all
 
+  std::optional<uint8_t> replicas;  // policy; 0: the cluster's count
+  std::optional<StorageClass> storageClass;
+  std::optional<uint64_t> roundBytes, timeoutSec;
+  void (*confirm)(const std::string& question) = nullptr;
+  // Blocks, and throws unless the answer is yes. Null: there is no terminal, as for any deputy.
+
   bool setsRule() const { return inherit || days || minAgeSec || enforce || unenforce; }
 };
 
@@ -62,6 +69,15 @@ Task<void> showUsage(Job& job, const FileOptions& options, Operand operand);
 Task<void> setQuota(Job& job, const FileOptions& options, Operand operand);
 Task<void> showQuota(Job& job, const FileOptions& options, Operand operand);
 Task<void> listQuotas(Job& job, const FileOptions& options, Operand operand);
+
+Task<void> setPolicy(Job& job, const FileOptions& options, Operand operand);
+Task<void> showPolicy(Job& job, const FileOptions& options, Operand operand);
+Task<void> listPolicies(Job& job, const FileOptions& options, Operand operand);
+Task<void> removePolicy(Job& job, const FileOptions& options, Operand operand);
+Task<void> applyPolicies(Job& job, const FileOptions& options, Operand operand);
+Task<void> awaitPolicies(Job& job, const FileOptions& options, Operand operand);
+inline constexpr const char* kApplySession =
+    "dfs policy apply";  // how its name in the status begins
 
 Task<void> takeSnapshot(Job& job, const FileOptions& options, Operand operand);
 Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand);

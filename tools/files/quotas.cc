@@ -72,22 +72,6 @@ Task<void> printQuotas(Job& job, bool json, const std::vector<DirectoryUsage>& q
   return job.print(json ? records : job.paragraph() + tableText(kj::mv(rows)));
 }
 
-std::string lexicalParent(std::string path) {
-  path.erase(path.find_last_not_of('/') + 1);
-  if (path == ".") return "..";
-  if (baseName(path).empty()) return path + "/..";
-  auto slash = path.rfind('/');
-  if (slash == std::string::npos) return ".";
-  return path.substr(0, slash == 0 || path[slash - 1] == ':' ? slash + 1 : slash);
-}
-
-Task<Operand> nameOfParent(Job& job, Operand place, InodeId parent) {
-  // After a symbolic link, dropping the last name leads elsewhere.
-  Operand shorter{lexicalParent(place.given), lexicalParent(place.path)};
-  auto found = co_await job.tree().find(shorter.path);
-  co_return found.ok() && (*found)->ino == parent ? shorter : place.below("/..");
-}
-
 constexpr const char* kWhoChangesQuotas =
     "only an administrator can change quotas: root or the owner of the cluster's root directory, "
     "on an unrestricted machine";
@@ -166,7 +150,7 @@ Task<void> showQuota(Job& job, const FileOptions& options, Operand operand) {
   for (auto place = operand; directory->ino != vfs.root();) {
     directory = co_await job.remote().must(
         hold(job.tree().host(), vfs.lookup(directory->ino, "..")), place.given);
-    place = co_await nameOfParent(job, place, directory->ino);
+    place = co_await job.nameOfParent(place, directory->ino);
     auto above = co_await usageOf(job, directory, place, Freshness::COMMITTED);
     if (!above.limit.isZero()) quotas.push_back(above);
   }

@@ -2,6 +2,7 @@
 
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "fuse-client/vfs/offsite.h"
 
 namespace dfs {
 
@@ -23,6 +24,16 @@ void explainRefusal(const Operand& operand, Errno err, Reasons reasons) {
             "updated; see `dfs status`, and try again");
   }
   failErrno(operand.given, err);
+}
+
+Task<void> requireAdministrator(Job& job, Operand operand, const char* action) {
+  // Only the name server knows who is one, and this is its cheapest call for them alone.
+  auto records =
+      co_await job.remote().answered(job.tree().vfs().offsite().records(job.tree().caller()));
+  if (records.err() != Errno::PERM) co_return explainRefusal(operand, records.err());
+  failCommand(kExitDenied, operand.given + ": only an administrator can " + action +
+                               ": root or the owner of the cluster's root directory, on an "
+                               "unrestricted machine");
 }
 
 void explainNoSnapshot(const Operand& operand, Errno err) {

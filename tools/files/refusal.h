@@ -15,6 +15,9 @@ using Reasons = std::initializer_list<std::pair<Errno, const char*>>;
 void explainRefusal(const Operand& operand, Errno err, Reasons reasons = {});
 // Throws unless `err` is OK. reasons: for errors that have a special meaning in that call.
 
+Task<void> requireAdministrator(Job& job, Operand operand, const char* action);
+// Throws (denied) for other users. action: "change policies".
+
 inline constexpr const char* kWhoTakesSnapshots =
     "only its owner can take snapshots of it, and only an administrator where a quota applies "
     "or retention is enforced";

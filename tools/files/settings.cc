@@ -13,7 +13,7 @@ namespace dfs {
 namespace {
 
 constexpr const char* kSettingsHead = R"(#!/bin/sh
-# Quotas, snapshot schedules and retention rules, from `dfs settings`.
+# Storage policies, quotas, snapshot schedules and retention rules, from `dfs settings`.
 # To set them on a restored copy of the directory, as an administrator: sh THIS-FILE DIR
 dir=${1:?usage: sh $0 DIR}
 status=0
@@ -26,6 +26,12 @@ std::string commandsFor(const PathSettings& one) {
     text += std::string("dfs ") + verb + " " + place + " " + rest + " || status=1\n";
   };
   auto limitText = [](uint64_t limit) { return limit == 0 ? "none" : std::to_string(limit); };
+  if (auto policy = one.policy) {
+    // With both options, so that it does not depend on the policy that encloses the copy.
+    auto replicas = policy->replicas == 0 ? "default" : std::to_string(policy->replicas);
+    add("policy set",
+        "--replicas " + replicas + " --class " + className(policy->storageClass) + " --yes");
+  }
   if (!one.limit.isZero())
     add("quota set", limitText(one.limit.bytes) + " --inodes " + limitText(one.limit.inodes));
   if (auto each = one.eachLimit; !each.isZero())

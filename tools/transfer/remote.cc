@@ -78,7 +78,8 @@ const char* errorText(Errno err) {
     case Errno::QUOTA:
       return "Disk quota exceeded; `dfs quota get DIR` shows the limits of the destination";
     case Errno::X_DEV:
-      return "hard links cannot cross the border of a quota; copy the files with `dfs cp -r`";
+      return "hard links cannot cross the border of a quota or of a storage policy; copy the files "
+             "with `dfs cp -r`";
     default:
       return strerror(toHost(err));
   }
@@ -122,7 +123,8 @@ bool endsTransfer(const kj::Exception& failure) {
 
 Remote::Remote(const std::vector<std::string>& nameservers, const Root& root, const char* what,
                const Delegation* delegation, void (*adapt)(VfsOptions&))
-    : io_(makeLoop()),
+    : nameservers_(nameservers),
+      io_(makeLoop()),
       real_(io_,
             {"", "", 1, delegation != nullptr ? delegation->keys : std::vector<MachineKeys>()}),
       network_(delegation != nullptr && delegation->connector != nullptr
@@ -183,6 +185,14 @@ void Remote::run(kj::Promise<void> work) {
   auto failed = kj::runCatchingExceptions(
       [&]() { number = done.exclusiveJoin(endSignal(io_.unixEventPort)).wait(io_.waitScope); });
   if (number != 0) std::cerr << std::endl;
+  if (number != 0 && defersInterrupts_) {
+    isInterrupted_ = true;
+    std::cerr << "dfs: finishing what has begun; interrupt again to end at once\n";
+    auto again = endSignalAgain(io_.unixEventPort, env().clock.timer()).ignoreResult();
+    failed = kj::runCatchingExceptions(
+        [&]() { forked.addBranch().exclusiveJoin(kj::mv(again)).wait(io_.waitScope); });
+    KJ_IF_MAYBE(e, failed) std::cerr << "dfs: " << sentenceOfFailure(*e) << "\n";
+  }
   for (auto& path : localTemporaries) unlink(path.c_str());
   auto cleaned = kj::runCatchingExceptions([&]() {
     auto cleaning = kj::Promise<void>(removeTemporaries());

@@ -58,6 +58,12 @@ class Remote {
   // To its end, and saves everything. Throws what it throws. endSignals() end the process as
   // they do by default, after what is temporary has been removed.
 
+  void deferInterrupts() { defersInterrupts_ = true; }
+  // From now on the first of these signals only sets isInterrupted(), and takes effect when the work
+  // has ended, or with a second one.
+  bool isInterrupted() const { return isInterrupted_; }
+
+  const std::vector<std::string>& nameservers() const { return nameservers_; }
   Env& env() { return env_; }
   kj::AsyncIoContext& io() { return io_; }
   Vfs& vfs() { return *vfs_; }
@@ -101,6 +107,8 @@ class Remote {
   Task<void> removeTemporaries();
   void end();
 
+  const std::vector<std::string> nameservers_;
+  bool defersInterrupts_ = false, isInterrupted_ = false;
   kj::AsyncIoContext io_;
   RealEnv real_;
   kj::Own<Network> network_;  // null without a connector

@@ -1,0 +1,55 @@
+#!/bin/bash
+# While dfs policy apply runs, the newest metadata backup has all files; one from before loses the converted files and no others (J7).
+# Without a way to take backups it refuses, unless it is forced. It skips the files of a mount that does not answer.
+. "$(dirname "$0")/../lib.sh"
+. "$here/lib/quota.sh"
+. "$here/lib/policy.sh"
+up --closed --stores 3 --mounts 2 --replicas 2
+mkdir "$M1"/{d,d/first,d/forced,d/held}
+for f in first/a first/b forced/c held/free held/taken untouched; do fill "$M1/d/$f" 1; done
+small_files "$M1/d/many" 500
+sum=$(checksum "$M1/d")
+policy set "$M1/d" --replicas 3
+ask dump "$ROOT/before.dump" > /dev/null
+load() { # BACKUP
+  rm -r "$ROOT"/c/name?
+  load_backup "$1" --data "$ROOT/c/name1" --yes > /dev/null
+  up --nameservers 1
+}
+
+say "a client's key takes no backups"
+ask invite client 2> /dev/null | DFS_KEYS=$ROOT/client.keys "$DFS" join --key-only --name client > /dev/null
+as_client() { DFS_KEYS=$ROOT/client.keys "$DFS" policy apply "$@" --yes --nameserver "$(member nameservers address)"; }
+ends_with 8 'no metadata backup could be taken.*--force' as_client /d/forced
+equal "$(misplaced_files "$M1/d/forced")" 1
+ends_with 0 'warning: no metadata backup' as_client /d/forced --force
+equal "$(misplaced_files "$M1/d/forced")" 0
+policy apply "$M1/d/first" --yes
+
+say "a mount that does not answer"
+exec 8<> "$M2/d/held/taken"
+dd if="$M2/d/held/taken" bs=10 count=1 status=none >&8 # the same bytes
+sync "$M2/d/held/taken"
+dev stop mount2
+ends_with 3 'taken: skipped: a mount' "$DFS" policy apply "$M1/d/held" --yes 8>&-
+grep -q '1 file .* converted, 1 skipped' "$ROOT/said" || fail "$(cat "$ROOT/said")"
+dev cont mount2
+exec 8>&-
+
+say "the name servers are lost in the middle of a round"
+begin_apply "$M1/d/many"
+sleep 1
+all_freed() { [ "$(ask status --json | jq .counts.reclaimBlocks)" = 0 ]; }
+until_true 30 all_freed || fail "old blocks are not freed"
+dev down > /dev/null
+kill -KILL "$applying"
+wait "$applying" 2> /dev/null || true
+load "$ROOT/c/store1"
+equal "$(checksum "$M1/d")" "$sum"
+ends_with 0 ' 0 errors' ask fsck
+
+say "a backup from before"
+dev down > /dev/null
+load "$ROOT/before.dump"
+ends_with 4 'error: ' ask fsck --verbose
+equal "$(grep 'error: ' "$ROOT/said" | grep -o '/d/[a-z/]*' | sort -u | xargs)" "/d/first/a /d/first/b /d/forced/c /d/held/free"

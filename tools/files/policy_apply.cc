@@ -1,0 +1,292 @@
+// dfs policy apply (J7).
+//
+// Invariant: the newest metadata backup names no block that this has freed. So it works in rounds:
+// an unnamed file, the keeper, holds the replaced blocks until a backup has been taken. If the
+// process is killed, the keeper goes with its session; the next backup, at the latest the one with
+// which the next run begins, restores the invariant.
+
+#include "common/async/waiting.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/name_text.h"
+#include "common/text/size_text.h"
+#include "tools/files/leader_calls.h"
+#include "tools/files/placement_walk.h"
+#include "tools/files/policies.h"
+#include "tools/files/refusal.h"
+
+#include <algorithm>
+#include <array>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kRoundBytesMin = 16U << 20, kRoundBytesMax = uint64_t{256} << 30;
+constexpr uint64_t kRoundStepsMax = 1U << 18;  // bounds the keeper's block map
+constexpr uint64_t kFreeSpacePerRound = 4;     // a round takes a quarter of it
+constexpr uint64_t kLargeFileBytes = 1U << 20;
+constexpr size_t kLargeFilesAtOnce = 4;
+constexpr uint64_t kNewChainsMs = 10'000;   // until a policy that was just set has chains
+constexpr uint64_t kFreedSpaceMs = 15'000;  // until the space of a round has returned (R4)
+constexpr uint64_t kConvertAgainMs = 500;
+constexpr size_t kSkippedInJsonMax = 1000;
+
+std::string whyNotConverted(Errno err) {
+  switch (err) {
+    case Errno::BUSY:
+      return "a mount that holds it does not answer";
+    case Errno::NO_SPACE:
+      return "no room under its policy; other files with that policy are skipped too";
+    case Errno::AGAIN:
+      return "the stores that have it, or that should take it, are not in service";
+    case Errno::IO:
+      return "a block cannot be read; see `dfs lost ls`";
+    default:
+      return errorText(err);
+  }
+}
+
+class Conversion final : public PlacementWalk {
+ public:
+  Conversion(Job& job, const FileOptions& options, Operand top, std::set<StoragePolicy> targets)
+      : PlacementWalk(job, kj::mv(top)),
+        options_(options),
+        targets_(kj::mv(targets)),
+        leader_(job.remote()) {}
+
+  Task<void> run(HeldInode top);
+
+  uint64_t files = 0, bytes = 0, skippedEntries = 0;
+  std::vector<std::string> skippedPaths;  // the first ones
+
+ private:
+  kj::Promise<void> found(InodeId file, FilePlacement placement, Operand name) override;
+  void skipped(const Operand& name, const std::string& reason) override;
+  bool isStopped() const override { return hasFailed_ || job_.remote().isInterrupted(); }
+
+  Task<void> convertAndCount(InodeId file, FilePlacement placement, Operand name);
+  Task<Errno> convertFile(InodeId file, StoragePolicy policy);
+  Task<Outcome<ConversionStep>> convertPiece(InodeId file, StoragePolicy policy, uint64_t offset);
+  Task<bool> renewLostKeeper(uint64_t round);  // true: that round's is no longer in use
+
+  Task<void> backUp(bool isFirst);
+  Task<void> beginRound();
+  Task<void> endRound();
+  Task<void> nextRound(uint64_t after);
+  uint64_t nowMs() const { return job_.remote().env().clock.bootMs(); }
+
+  const FileOptions& options_;
+  const std::set<StoragePolicy> targets_;
+  LeaderCalls leader_;
+  std::set<StoragePolicy> full_;
+  std::array<FifoLock, kLargeFilesAtOnce> largeFileTurns_;
+  uint64_t largeFiles_ = 0;
+  uint64_t beganMs_ = 0, freedByMs_ = 0;
+  bool hasFailed_ = false, hasWarned_ = false;
+
+  FifoLock roundLock_;  // shared to use the keeper, alone to replace it
+  std::optional<OpenFile> keeper_;
+  uint64_t round_ = 0, roundBytesMax_ = 0, roundBytes_ = 0, roundSteps_ = 0;
+  std::set<StoragePolicy> roundPolicies_;  // to which it has moved something
+};
+
+Task<void> Conversion::backUp(bool isFirst) {
+  job_.progress().name("taking a metadata backup");
+  auto failure = co_await attempt(kj::Promise<void>(leader_.backUp()));
+  if (failure == nullptr) co_return;
+  auto text = "no metadata backup could be taken: " + sentenceOfFailure(KJ_ASSERT_NONNULL(failure));
+  if (isFirst && !options_.force) {
+    failCommand(kExitUnsafe,
+                text +
+                    ". Converted files would be in no backup until the next one; run "
+                    "this on a server once `dfs dump --to-stores` works, or use --force");
+  }
+  text += ". The existing backups lose the converted files; run `dfs dump --to-stores` on a server";
+  if (!options_.force) failCommand(kExitFailed, text);
+  if (!std::exchange(hasWarned_, true)) job_.progress().say("dfs: warning: " + text);
+}
+
+Task<void> Conversion::beginRound() {
+  roundBytesMax_ = options_.roundBytes.value_or(kRoundBytesMax);
+  auto root = co_await job_.remote().must(job_.tree().find("/"), top_.given);
+  for (auto policy : targets_) {
+    if (full_.contains(policy)) continue;
+    auto plan = co_await planPolicy(job_, root->ino, policy, top_);
+    auto room = std::max(kRoundBytesMin, plan.after.bytesFree / kFreeSpacePerRound);
+    roundBytesMax_ = std::min(roundBytesMax_, room);
+  }
+  auto keeper = co_await job_.remote().must(job_.tree().create(root, "", 0600),
+                                            "a temporary file in the root directory");
+  keeper_.emplace(kj::mv(keeper));
+}
+
+Task<void> Conversion::endRound() {
+  KJ_DEFER(keeper_.reset());
+  // A step that has failed may have replaced blocks too.
+  if (std::exchange(roundSteps_, 0) > 0) co_await backUp(false);
+  roundPolicies_.clear();
+  if (std::exchange(roundBytes_, 0) > 0) freedByMs_ = nowMs() + kFreedSpaceMs;
+}
+
+Task<void> Conversion::nextRound(uint64_t after) {
+  auto alone = co_await roundLock_.alone();
+  if (round_ != after || isStopped()) co_return;
+  ++round_;
+  KJ_DEFER(hasFailed_ = !keeper_);
+  co_await endRound();
+  co_await beginRound();
+  if (!options_.quiet && !job_.progress().isShown())
+    job_.progress().say(top_.given + ": " + sizeText(static_cast<double>(bytes)) + " converted");
+}
+
+Task<Outcome<ConversionStep>> Conversion::convertPiece(InodeId file, StoragePolicy policy,
+                                                       uint64_t offset) {
+  auto shared = co_await roundLock_.shared();
+  if (isStopped()) co_return Errno::INTR;
+  ++roundSteps_;
+  auto step = co_await job_.remote().answered(
+      job_.tree().vfs().policies().convert(file, offset, keeper_->handle()));
+  if (step.ok() && step->bytes > 0) {
+    roundPolicies_.insert(policy);
+    roundBytes_ += step->bytes;
+    bytes += step->bytes;
+    job_.progress().moved(step->bytes);
+  }
+  co_return step;
+}
+
+Task<bool> Conversion::renewLostKeeper(uint64_t round) {
+  auto shared = co_await roundLock_.shared();
+  if (isStopped() || round_ != round) co_return true;
+  auto err = co_await job_.remote().answered(keeper_->sync());
+  if (err == Errno::OK) co_return false;
+  shared = nullptr;
+  co_await nextRound(round);
+  co_return true;
+}
+
+Task<Errno> Conversion::convertFile(InodeId file, StoragePolicy policy) {
+  std::optional<uint64_t> roomByMs;  // while it lacks room
+  for (std::optional<uint64_t> offset = 0; offset;) {
+    if (full_.contains(policy)) co_return Errno::NO_SPACE;
+    auto round = round_;
+    auto step = co_await convertPiece(file, policy, *offset);
+    auto err = step.err();
+    if (err == Errno::OK) {
+      offset = step->next;
+      roomByMs.reset();
+      if (roundBytes_ >= roundBytesMax_ || roundSteps_ >= kRoundStepsMax)
+        co_await nextRound(round_);
+      continue;
+    }
+    if (isStopped()) co_return Errno::INTR;
+    if (err == Errno::IO) {
+      bool isRenewed = co_await renewLostKeeper(round);
+      if (!isRenewed) co_return err;
+    } else if (err == Errno::NO_SPACE || err == Errno::QUOTA) {
+      // The keeper may hold the room. Progress under other policies must not keep this waiting.
+      if (!roomByMs || roundPolicies_.contains(policy)) {
+        if (roundBytes_ > 0) co_await nextRound(round_);
+        roomByMs = freedByMs_;
+      }
+      if (nowMs() >= *roomByMs) co_return err;
+    } else if (err != Errno::AGAIN || nowMs() >= beganMs_ + kNewChainsMs) {
+      co_return err;
+    }
+    co_await job_.remote().env().clock.timer().afterDelay(kConvertAgainMs * kj::MILLISECONDS);
+  }
+  co_return Errno::OK;
+}
+
+Task<void> Conversion::convertAndCount(InodeId file, FilePlacement placement, Operand name) {
+  kj::Own<FifoLock::Hold> turn;
+  if (placement.misplacedBytes > kLargeFileBytes)
+    turn = co_await largeFileTurns_[largeFiles_++ % kLargeFilesAtOnce].alone();
+  job_.progress().name(name.given);
+  auto err = co_await convertFile(file, placement.policy);
+  if (err == Errno::INTR || hasVanished(err)) co_return;
+  if (err == Errno::OK) {
+    ++files;
+    job_.succeeded();
+    job_.progress().entryDone();
+    if (options_.verbose) job_.progress().say("converted " + name.given);
+  } else if (err == Errno::NO_SPACE && !full_.insert(placement.policy).second) {
+    ++skippedEntries;  // there may be millions
+  } else {
+    skipped(name, whyNotConverted(err));
+  }
+}
+
+kj::Promise<void> Conversion::found(InodeId file, FilePlacement placement, Operand name) {
+  if (placement.misplacedBytes == 0) return kj::READY_NOW;
+  return convertAndCount(file, placement, kj::mv(name));
+}
+
+void Conversion::skipped(const Operand& name, const std::string& reason) {
+  ++skippedEntries;
+  if (skippedPaths.size() < kSkippedInJsonMax) skippedPaths.push_back(name.given);
+  job_.failed(kExitPartial, name.given + ": skipped: " + reason);
+}
+
+Task<void> Conversion::run(HeldInode top) {
+  co_await backUp(true);  // better to learn now that it cannot be done
+  co_await beginRound();
+  beganMs_ = nowMs();
+  job_.remote().deferInterrupts();
+  auto failure = co_await attempt(kj::Promise<void>(through(kj::mv(top))));
+  co_await job_.tolerate(endRound());
+  KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
+}
+
+std::string conversionPlan(const Operand& operand, const PlacementSurvey& survey) {
+  auto text = shown(operand.given) + ": " + survey.misplacedText() + " to convert";
+  if (survey.underReplicatedBytes > 0) {
+    text += ", " + sizeText(static_cast<double>(survey.underReplicatedBytes)) +
+            " of it with too few replicas";
+  }
+  return text +
+         "\n  Snapshots and old versions keep the old blocks, which then take space of their own."
+         "\n  Copies that share blocks stop sharing them."
+         "\n  Older metadata backups lose these files; new ones are taken along the way.\n";
+}
+
+}  // namespace
+
+Task<void> applyPolicies(Job& job, const FileOptions& options, Operand operand) {
+  job.tree().followOnlyTrustedLinks();  // an administrator need not be root
+  auto top = co_await job.findDirectory(operand, kToRead | kToSearch);
+  co_await requireAdministrator(job, operand, "convert files");
+  job.progress().name("examining " + operand.given);
+  PlacementSurvey survey(job, operand);
+  co_await survey.through(top);
+  bool converts = survey.files > 0 && (options.yes || options.confirm != nullptr);
+  if (!options.json) {
+    auto text = conversionPlan(operand, survey) + (converts ? "" : kPlanOnly);
+    if (survey.files == 0) text = shown(operand.given) + ": nothing to convert\n";
+    co_await job.print(text);
+  }
+  if (converts && !options.yes) co_await askUser(job, options, "Convert them?");
+
+  Conversion conversion(job, options, operand, survey.unmet);
+  if (converts) {
+    job.progress().expect(survey.bytes);
+    co_await conversion.run(top);
+  } else if (survey.unseen > 0) {
+    job.failed(kExitPartial, survey.unseenText());
+  }
+  if (!converts && !options.json) co_return;
+  auto record = JsonRecord().text("path", operand.given).number("files", survey.files);
+  record.number("bytes", survey.bytes).number("underReplicatedBytes", survey.underReplicatedBytes);
+  record.number("convertedFiles", conversion.files).number("convertedBytes", conversion.bytes);
+  record.number("skipped", conversion.skippedEntries);
+  record.texts("skippedPaths", conversion.skippedPaths);
+  auto text = operand.given + ": " + counted(conversion.files, "file", "files") + " (" +
+              sizeText(static_cast<double>(conversion.bytes)) + ") converted";
+  if (conversion.skippedEntries > 0)
+    text += ", " + std::to_string(conversion.skippedEntries) + " skipped";
+  if (conversion.skippedEntries > 0 || job.remote().isInterrupted())
+    text += "; run this again to go on";
+  co_await job.report(options.json, record, text);
+}
+
+}  // namespace dfs

@@ -1,0 +1,155 @@
+// dfs policy wait. Only `apply` moves misplaced blocks, so it waits for these only while one runs.
+// The cluster repairs chains by itself.
+
+#include "common/async/waiting.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
+#include "common/text/size_text.h"
+#include "tools/files/leader_calls.h"
+#include "tools/files/placement_walk.h"
+#include "tools/files/policies.h"
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kApplyStartMs = 3'000;      // for an `apply` that was started at the same time
+constexpr uint64_t kUnseenApplyMs = 30'000;    // without progress, if sessions cannot be listed
+constexpr uint64_t kStandstillMs = 3'600'000;  // without a timeout
+constexpr uint64_t kWaitPauseMs = 500;
+constexpr uint64_t kPausePerWalk = 3;  // so it walks for a quarter of the time
+constexpr uint64_t kRemindMs = 10'000;
+
+bool hasAllReplicas(const LeaderCalls::Overview& cluster, const ChainInfo& chain) {
+  auto isGood = [&](const ChainMember& member) {
+    auto* node = cluster.view.node(member.node);
+    return member.state == MemberState::SERVING && node != nullptr &&
+           node->isIn(chain.pool.storageClass);
+  };
+  uint32_t wanted = chain.pool.replicas;
+  if (wanted == 0) wanted = cluster.status.settings.effectiveReplicas.value_or(chain.replicas);
+  return std::ranges::count_if(chain.members, isGood) >= wanted;
+}
+
+uint64_t incompleteChains(const LeaderCalls::Overview& cluster,
+                          const std::set<StoragePolicy>& policies) {
+  return std::ranges::count_if(cluster.view.chains, [&](auto& entry) {
+    auto accepts = [&](StoragePolicy policy) { return policy.accepts(entry.second.pool); };
+    return std::ranges::any_of(policies, accepts) && !hasAllReplicas(cluster, entry.second);
+  });
+}
+
+class PolicyWait {
+ public:
+  PolicyWait(Job& job, const FileOptions& options, Operand operand)
+      : job_(job), options_(options), operand_(kj::mv(operand)), leader_(job.remote()) {}
+
+  Task<void> run(HeldInode top);  // throws unless the policies are met in the end
+  JsonRecord record() const;
+
+ private:
+  Task<void> walk(HeldInode top);
+  Task<void> lookAtCluster();
+  void giveUpIfFutile();
+  std::string reason() const;
+  uint64_t nowMs() const { return job_.remote().env().clock.bootMs(); }
+
+  Job& job_;
+  const FileOptions& options_;
+  const Operand operand_;
+  LeaderCalls leader_;
+  kj::Own<PlacementSurvey> survey_;
+  uint64_t chains_ = 0;
+  bool seesCluster_ = true;  // not on a restricted machine
+  bool isApplyRunning_ = false;
+  const uint64_t beganMs_ = nowMs();
+  uint64_t progressMs_ = beganMs_, applySeenMs_ = beganMs_, walkedMs_ = 0, nextWalkMs_ = 0;
+};
+
+Task<void> PolicyWait::walk(HeldInode top) {
+  walkedMs_ = nowMs();
+  auto survey = kj::heap<PlacementSurvey>(job_, operand_);
+  co_await survey->through(kj::mv(top));
+  nextWalkMs_ = nowMs() + kPausePerWalk * (nowMs() - walkedMs_);
+  if (survey_.get() != nullptr && survey->bytes < survey_->bytes) progressMs_ = nowMs();
+  survey_ = kj::mv(survey);
+}
+
+Task<void> PolicyWait::lookAtCluster() {
+  LeaderCalls::Overview cluster;
+  auto failure = co_await attempt(kj::Promise<void>(leader_.look(cluster)));
+  KJ_IF_MAYBE(e, failure) {
+    if (exitCodeOf(*e) != kExitDenied) kj::throwFatalException(kj::mv(*e));
+    seesCluster_ = false;
+    job_.progress().say("dfs: this machine may not see whether stores are down or being repaired");
+  }
+  auto chains = incompleteChains(cluster, survey_->inUse);
+  if (chains < std::exchange(chains_, chains)) progressMs_ = nowMs();
+  isApplyRunning_ =
+      std::ranges::any_of(cluster.status.sessions, [](const status::Session& session) {
+        return session.attached && session.what.starts_with(kApplySession);
+      });
+  if (isApplyRunning_) applySeenMs_ = nowMs();
+}
+
+std::string PolicyWait::reason() const {
+  if (survey_->files > 0) return "`dfs policy apply` to convert " + survey_->misplacedText();
+  return "the repair of " + counted(chains_, "chain", "chains") + "; see `dfs status`";
+}
+
+void PolicyWait::giveUpIfFutile() {
+  // The walk must have begun after the last `apply` ended.
+  auto quietSinceMs = std::max(applySeenMs_, progressMs_);
+  bool isAbandoned = walkedMs_ >= quietSinceMs + (seesCluster_ ? kApplyStartMs : kUnseenApplyMs);
+  if (survey_->files > 0 && isAbandoned) {
+    failCommand(kExitFailed, operand_.given + ": " + survey_->misplacedText() +
+                                 " misplaced, and no conversion is running; run " +
+                                 applyCommand(operand_));
+  }
+  auto endMs =
+      options_.timeoutSec ? beganMs_ + *options_.timeoutSec * 1000 : progressMs_ + kStandstillMs;
+  if (nowMs() >= endMs)
+    failCommand(kExitTimeout, operand_.given + ": timed out waiting for " + reason());
+}
+
+Task<void> PolicyWait::run(HeldInode top) {
+  for (uint64_t remindMs = 0;;) {
+    if (survey_.get() == nullptr || (survey_->files > 0 && nowMs() >= nextWalkMs_))
+      co_await walk(top);
+    if (survey_->unseen > 0) failCommand(kExitPartial, survey_->unseenText());
+    if (seesCluster_) co_await lookAtCluster();
+    if (survey_->files == 0 && chains_ == 0) co_return;
+    giveUpIfFutile();
+    if (nowMs() >= remindMs) {
+      job_.progress().say(operand_.given + ": waiting for " + reason());
+      remindMs = nowMs() + std::max(kRemindMs, (nowMs() - beganMs_) / 4);
+    }
+    auto pauseMs = std::clamp((nowMs() - beganMs_) / 20, kWaitPauseMs, kRemindMs);
+    co_await job_.remote().env().clock.timer().afterDelay(pauseMs * kj::MILLISECONDS);
+  }
+}
+
+JsonRecord PolicyWait::record() const {
+  auto record = JsonRecord().text("path", operand_.given);
+  if (survey_.get() == nullptr) return record;
+  record.number("files", survey_->files).number("bytes", survey_->bytes);
+  record.number("underReplicatedBytes", survey_->underReplicatedBytes);
+  return record.number("incompleteChains", chains_).flag("applyRunning", isApplyRunning_);
+}
+
+}  // namespace
+
+Task<void> awaitPolicies(Job& job, const FileOptions& options, Operand operand) {
+  auto top = co_await job.findDirectory(operand, kToRead | kToSearch);
+  PolicyWait wait(job, options, operand);
+  auto failure = co_await attempt(kj::Promise<void>(wait.run(top)));
+  bool isMet = failure == nullptr;
+  if (isMet || options.json) {
+    auto record = wait.record().flag("met", isMet);
+    co_await job.report(options.json, record, operand.given + ": all files meet their policies");
+  }
+  KJ_IF_MAYBE(e, failure) job.failed(exitCodeOf(*e), sentenceOfFailure(*e));
+}
+
+}  // namespace dfs
