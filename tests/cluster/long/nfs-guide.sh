@@ -40,7 +40,7 @@ as bob 'echo two >> /mnt/dfs/projects/genome/f'
 ends_with 0 '1 inode  *ann' guide '^dfs du --by-user'
 
 say "scratch"
-for command in '^install .*scratch' '^dfs quota set /mnt/dfs/scratch' '^dfs keep'; do guide "$command"; done
+for command in '^install .*scratch' '^dfs policy set' '^dfs quota set /mnt/dfs/scratch' '^dfs keep'; do guide "$command"; done
 as bob 'cd /mnt/dfs/scratch; mkdir bob; echo old > bob/old; touch -d "40 days ago" bob/old; touch bob/new'
 ends_with 5 '' as bob 'dfs snapshot create /mnt/dfs/scratch/bob mine'
 ends_with 5 enforced as bob 'dfs keep /mnt/dfs/scratch/bob --days 30'
