@@ -17,6 +17,7 @@
 #include "common/program/log.h"
 #include "common/program/process.h"
 #include "common/text/sentence.h"
+#include "storaged/disk_class.h"
 #include "storaged/disk_share.h"
 #include "storaged/new_store.h"
 #include "storaged/server.h"
@@ -152,6 +153,17 @@ dfs::Task<kj::Own<dfs::RealEnv>> enter(kj::AsyncIoContext* io, Options* o) {
   }
 }
 
+dfs::StorageClass detectedClass(const Options& o) {
+  auto found = dfs::detectClass(o.data);
+  if (found != dfs::StorageClass::ANY) return found;
+  auto command = "dfs node class " + o.name + " ssd";
+  KJ_LOG(INFO,
+         "the kind of disk cannot be detected, so a new store counts as hdd. If it is on SSDs and "
+         "`dfs node ls` says otherwise, run the command",
+         command);
+  return dfs::StorageClass::HDD;
+}
+
 int serve(Options& o) {
   auto io = kj::setupAsyncIo();
   dfs::BufferPool buffers(io.provider->getTimer());
@@ -179,6 +191,8 @@ int serve(Options& o) {
   options.repairPercent = static_cast<uint32_t>(o.repairShare);
   options.zone = o.zone;
   options.storageClass = dfs::parseClass(o.storageClass).value_or(dfs::StorageClass::ANY);
+  options.isClassDetected = options.storageClass == dfs::StorageClass::ANY;
+  if (options.isClassDetected) options.storageClass = detectedClass(o);
   options.localSocket = !o.noLocalSocket;
   options.diskId = dfs::diskIdOf(o.data);
   dfs::AddressFollower follower(o.data);

@@ -75,6 +75,11 @@ trusted network.
 *--zone* _ZONE_
 	The failure domain above the host, such as a rack or a room. Replicas go to different zones if there are enough zones.
 
+*--class* ssd|hdd|auto
+	The kind of its disk. The cluster records it at the store's first start; afterwards only *dfs node class* changes it, and a setting that
+	differs is logged. By default it is detected from /sys, through partitions, device mapper (LVM, LUKS), md, loop devices and btrfs: *hdd* if
+	any disk rotates, or if none is found, as for ZFS, tmpfs and overlayfs. Virtual disks and RAID controllers often report it wrongly.
+
 *--repair-share* _PERCENT_
 	Share of time for copying to other stores and for scrubbing while clients are active (25). On an idle store there is no limit.
 
@@ -90,8 +95,8 @@ trusted network.
 
 # SEVERAL DISKS
 
-Run one daemon per disk, each with its own name and port. The unit *dfs-storaged@*_DISK_ reads /etc/dfs/store-_DISK_.toml, and starts after
-/srv/dfs/_DISK_ is mounted:
+Run one daemon per disk, each with its own name and port. *dfs init*, *dfs join* and *dfs node add* set that up. The unit
+*dfs-storaged@*_DISK_ reads /etc/dfs/store-_DISK_.toml, and starts after /srv/dfs/_DISK_ is mounted. By hand:
 
 ```
 dfs config init store --file /etc/dfs/store-b.toml \\

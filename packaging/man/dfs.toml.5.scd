@@ -53,7 +53,7 @@ That user needs write permission in *backup_dir*, and in the directory of *log_f
 
 # STORE.TOML
 
-*data*, *user*, *http*, *name*, *host*, *zone*, *log_level*, *log_file*
+*data*, *user*, *http*, *name*, *host*, *zone*, *class*, *log_level*, *log_file*
 	Strings.
 
 *nameserver*, *listen*, *advertise*
