@@ -1,4 +1,4 @@
-// dfs node: the stores of a cluster; to drain, remove and maintain one.
+// dfs node: the stores of a cluster; to drain, remove and maintain one, or correct its class.
 
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
@@ -18,6 +18,7 @@ using Order = schema::Admin::Order;
 struct NodeRequest {
   std::string store;
   std::string time = "1h";
+  std::string storageClass;
   bool yes = false, force = false, back = false, json = false;
 };
 
@@ -37,12 +38,17 @@ int showStores(const Where& where, const NodeRequest& asked, StoreRenderer rende
 int give(const Where& where, const NodeRequest& asked, Order order) {
   auto seconds = durationCalled("--for", asked.time);
   if (!seconds) failCommand(kExitUsage, "--for takes a time, as 90s, 15m, 1h or 2d");
-  bool planOnly = !asked.yes && (order == Order::DRAIN || order == Order::REMOVE);
+  auto storageClass = parseClass(asked.storageClass).value_or(StorageClass::ANY);
+  if (order == Order::SET_CLASS && storageClass == StorageClass::ANY)
+    failCommand(kExitUsage, "a store's class is ssd or hdd, not " + asked.storageClass);
+  bool planOnly =
+      !asked.yes && (order == Order::DRAIN || order == Order::REMOVE || order == Order::SET_CLASS);
   ClusterClient cluster(where);
   auto request = cluster.admin().orderRequest();
   request.setNode(static_cast<uint32_t>(storeCalled(cluster.view(), asked.store).id.value));
   request.setOrder(order);
   request.setSeconds(*seconds);
+  request.setStorageClass(storageClass);
   request.setForce(asked.force);
   request.setPlanOnly(planOnly);
   return reportOrder(cluster.ask(request.send()), planOnly);
@@ -50,11 +56,12 @@ int give(const Where& where, const NodeRequest& asked, Order order) {
 
 }  // namespace
 
-int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly) {
+int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly, bool hintsAtYes) {
   std::string text = answer.getText();
   if (answer.getErr() == Errno::BUSY) failCommand(kExitUnsafe, text + "; refused without --force");
   if (answer.getErr() != Errno::OK) failCommand(kExitFailed, text);
-  std::cout << (planOnly ? "plan: " : "") << shown(text) << "\n" << (planOnly ? kPlanOnly : "");
+  std::cout << (planOnly ? "plan: " : "") << shown(text) << "\n";
+  if (planOnly && hintsAtYes) std::cout << kPlanOnly;
   return kExitOk;
 }
 
@@ -72,18 +79,21 @@ void listStores(Tool& tool, CLI::App* verb, StoreRenderer render) {
 }
 
 void addNode(Tool& tool) {
-  auto node = tool.addFamily("node", "List, drain, remove or maintain stores");
+  auto node = tool.addFamily("node", "List, add, drain, remove or maintain stores");
   node->footer(
-      "To add a store, start dfs-storaged; data is rebalanced to it automatically.\n"
       "Example:\n"
+      "  dfs node add /disk3/dfs; dfs node class host2-c ssd --yes\n"
       "  dfs node drain store4 --yes; dfs node ls; dfs node remove store4 --yes");
   listStores(tool, node->add_subcommand("ls", "Show each store's state, usage and activity"),
              nodeTable);
+  addNodeAdd(tool, *node);
 
   auto asked = std::make_shared<NodeRequest>();
   auto add = [&](const char* name, const char* help, Order order, Order back) {
     auto verb = node->add_subcommand(name, help);
     verb->add_option("store", asked->store, "Name, number or uuid of the store")->required();
+    if (order == Order::SET_CLASS)
+      verb->add_option("class", asked->storageClass, "ssd or hdd")->required();
     verb->add_flag("-y,--yes", asked->yes,
                    order == Order::MAINTAIN ? "Accepted, but not required"
                                             : "Proceed; without this only the plan is shown");
@@ -92,6 +102,7 @@ void addNode(Tool& tool) {
     });
     return addClusterOptions(tool, verb, true);
   };
+  add("class", "Correct the class of a store", Order::SET_CLASS, Order::SET_CLASS);
   add("drain", "Move all data off a store while it stays online", Order::DRAIN, Order::CANCEL_DRAIN)
       ->add_flag("--cancel", asked->back, "Cancel the drain");
   add("remove", "Permanently remove a store from the cluster", Order::REMOVE, Order::REMOVE)

@@ -1,8 +1,9 @@
-// dfs init, dfs join: their command lines. The work is in tools/setup.
+// dfs init, dfs join, dfs leave, dfs node add: their command lines. The work is in tools/setup.
 
 #include "tools/setup/setup.h"
 #include "common/cluster/cluster_source.h"
 #include "common/host/mount_note.h"
+#include "common/host/mounts.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "tools/dfs/verb.h"
@@ -22,6 +23,7 @@ namespace {
 struct SetupCommand {
   SetupRequest request;
   bool keyOnly = false;
+  std::vector<std::string> disks;  // DIR[:CLASS]
   std::vector<std::string> words;  // a host, or the pieces of an invitation
 };
 
@@ -47,8 +49,29 @@ std::string emptyPath(const std::string& path) {
   return path.empty() ? "it takes a directory" : "";
 }
 
-void addMachineOptions(CLI::App* verb, SetupRequest& request) {
+StoreRequest parseStoreDirectory(const std::string& word) {
+  // DIR:ssd or DIR:hdd, unless a directory has that whole name.
+  auto colon = word.rfind(':');
+  if (colon == std::string::npos || word.find('/', colon) != std::string::npos) return {word};
+  if (dfsMountHolding(mountPath(word)) != nullptr || access(word.c_str(), F_OK) == 0) return {word};
+  auto suffix = word.substr(colon + 1);
+  auto storageClass = parseClass(suffix);
+  if (!storageClass) {
+    std::cerr << "dfs: warning: \"" << shown(suffix)
+              << "\" is neither ssd nor hdd, so it is taken as part of the directory's name\n";
+    return {word};
+  }
+  if (colon == 0) failCommand(kExitUsage, "name a directory before " + word);
+  return {word.substr(0, colon), *storageClass};
+}
+
+void parseDisks(SetupCommand& command) {
+  for (auto& word : command.disks) command.request.stores.push_back(parseStoreDirectory(word));
+}
+
+void addMachineOptions(CLI::App* verb, SetupCommand& command) {
   constexpr int kPortMax = 65'000;
+  auto& request = command.request;
   verb->add_option("--advertise", request.advertise,
                    "Address at which other machines reach this one")
       ->type_name("HOST")
@@ -59,21 +82,27 @@ void addMachineOptions(CLI::App* verb, SetupRequest& request) {
   verb->add_option("--zone", request.zone, "Rack, room or site of this machine")
       ->type_name("NAME")
       ->check(wrongMachineName);
-  verb->add_option("--port", request.port, "Name server port (7400); the store uses PORT+10")
+  verb->add_option("--port", request.port, "Name server port (7400); stores use PORT+10 and up")
       ->type_name("PORT")
       ->check(CLI::Range(1, kPortMax).description(""));
   auto directory = [verb](const char* name, std::string& into, const char* help) {
     return verb->add_option(name, into, help)->type_name("DIR")->check(emptyPath);
   };
   directory("--name-data", request.nameData, "Directory for metadata (/var/lib/dfs/name)");
-  directory("--store-data", request.storeData, "Directory for file data (/srv/dfs/store)");
+  verb->add_option("--store-data", command.disks,
+                   "Directory for file data (/srv/dfs/store); repeat it for each disk. DIR:ssd or "
+                   "DIR:hdd overrides the detected class")
+      ->type_name("DIR")
+      ->allow_extra_args(false)
+      ->check(emptyPath);
   auto* mount = directory("--mount", request.mountPoint, "Where to mount (/mnt/dfs)");
   verb->add_flag("--no-mount", request.noMount, "Do not mount")->excludes(mount);
   verb->add_flag("--no-systemd", request.noSystemd,
                  "Start background processes instead of systemd units");
 }
 
-int initCluster(const SetupCommand& command) {
+int initCluster(SetupCommand& command) {
+  parseDisks(command);
   auto& embedded = command.request.embedded;
   if (!embedded.empty() && !std::filesystem::exists(embedded + "/embedded.json")) {
     failCommand(kExitNotFound, embedded + " holds no embedded cluster");
@@ -96,6 +125,7 @@ int fetchKey(const Invitation& invitation, const SetupRequest& request) {
 }
 
 int joinCluster(SetupCommand& command) {
+  parseDisks(command);
   std::string host;
   for (auto& word : command.words) host += (host.empty() ? "" : " ") + word;
   if (command.words.empty() || looksLikeInvitation(host)) {
@@ -138,13 +168,43 @@ void addLeave(Tool& tool) {
 
 }  // namespace
 
+void addNodeAdd(Tool& tool, CLI::App& node) {
+  auto command = std::make_shared<SetupCommand>();
+  auto store = std::make_shared<StoreRequest>();
+  auto* add = node.add_subcommand("add", "Add a store on a disk of this machine");
+  add->add_option("directory", store->data,
+                  "For its data; DIR:ssd or DIR:hdd overrides the detected class")
+      ->required()
+      ->type_name("DIR")
+      ->check(emptyPath);
+  add->add_option("--name", store->name, "Name of the store (HOST-b, HOST-c ...)")
+      ->type_name("NAME")
+      ->check(wrongMachineName);
+  add->add_option("--port", store->port, "Its port (7411, 7412 ...)")
+      ->type_name("PORT")
+      ->check(CLI::Range(1, UINT16_MAX).description(""));
+  add->add_flag("--new-store", command->request.newStore,
+                "Replace the store that was in this directory, because its disk is lost");
+  add->add_flag("--no-systemd", command->request.noSystemd,
+                "Start a background process instead of a systemd unit");
+  add->footer(
+      "Data is rebalanced to it automatically. It is safe to repeat.\nExample:\n"
+      "  dfs node add /disk3/dfs");
+  tool.setAction(add, [command, store]() {
+    auto disk = parseStoreDirectory(store->data);
+    command->request.stores = {{disk.data, disk.storageClass, store->name, store->port}};
+    addStore(command->request);
+    return kExitOk;
+  });
+}
+
 void addSetup(Tool& tool) {
   auto command = std::make_shared<SetupCommand>();
   auto& request = command->request;
 
   auto* init = tool.app.add_subcommand("init", "Create a secure cluster on this machine");
   init->add_flag("--open", request.open, "Run without authentication, on a trusted network");
-  addMachineOptions(init, request);
+  addMachineOptions(init, *command);
   init->add_option("--replicas", request.replicas, "Replicas of each block (2, with two stores)")
       ->type_name("N")
       ->check(CLI::Range(1U, kReplicasMax).description(""));
@@ -153,16 +213,16 @@ void addSetup(Tool& tool) {
       ->type_name("DIR")
       ->excludes("--name-data", "--store-data", "--replicas");
   init->footer(
-      "Starts a name server and a store, mounts, and prints the command for the next machines. "
-      "It is safe to repeat.\nExample:\n"
-      "  dfs init --store-data /disk1/dfs");
+      "Starts a name server and a store for each disk, mounts, and prints the command for the next "
+      "machines. It is safe to repeat.\nExample:\n"
+      "  dfs init --store-data /disk1/dfs --store-data /disk2/dfs");
   tool.setAction(init, [command]() { return initCluster(*command); });
 
   auto* join = tool.app.add_subcommand("join", "Add this machine to a cluster");
   join->add_option("invitation", command->words,
                    "From `dfs invite`; asked for if omitted. For an open cluster: HOST[:PORT]")
       ->type_name("INVITATION");
-  addMachineOptions(join, request);
+  addMachineOptions(join, *command);
   join->add_flag("--with-nameserver", request.withNameServer,
                  "Run a name server even if the cluster has three");
   join->add_flag("--no-nameserver", request.noNameServer, "Run no name server")

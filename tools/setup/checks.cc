@@ -1,8 +1,10 @@
 #include "tools/setup/checks.h"
 
+#include "common/host/fstab.h"
 #include "common/host/launch.h"
 #include "common/host/mount_answers.h"
 #include "common/host/mounts.h"
+#include "common/host/whole_file.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/size_text.h"
@@ -11,6 +13,7 @@
 #include <fcntl.h>
 #include <kj/debug.h>
 #include <kj/io.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include <cstring>
@@ -24,12 +27,30 @@ constexpr uint32_t kMountAnswerMs = 1'000;
 
 std::string chooseAnother(const Daemon& daemon) {
   if (daemon.config.exists()) return "; change `data` in " + daemon.config.path();
-  return std::string("; choose another directory with ") +
-         (daemon.isNameServer() ? "--name-data" : "--store-data");
+  return std::string("; choose another directory") + (daemon.isNameServer() ? " with --name-data"
+                                                      : daemon.isRequested  ? " for the store"
+                                                                            : " with --store-data");
 }
 
 bool liesWithin(const std::string& inner, const std::string& outer) {
   return outer == "/" || (inner + "/").starts_with(outer + "/");
+}
+
+std::filesystem::path existingPartOf(const std::string& path) {
+  auto existing = std::filesystem::absolute(path);
+  while (!std::filesystem::exists(existing)) existing = existing.parent_path();
+  return existing;
+}
+
+void refuseUnmountedDisk(const Daemon& daemon) {
+  auto data = mountPath(daemon.data());
+  for (auto& entry : fstabEntries(readWholeFile(kFstab))) {
+    if (entry.isDfs() || entry.point == "/" || !entry.point.starts_with("/")) continue;
+    // As written: resolving another entry's path could wait for a dead server.
+    if (!liesWithin(data, entry.point) || mountedAt(entry.point) != nullptr) continue;
+    failCommand(kExitUnsafe, "/etc/fstab has a disk for " + entry.point +
+                                 ", but it is not mounted. Mount it, and repeat the command");
+  }
 }
 
 }  // namespace
@@ -43,6 +64,7 @@ void checkPlaces(const Machine& machine) {
   };
   add(machine.nameServer);
   for (auto& store : machine.stores) add(store);
+  for (auto& store : machine.otherStores) add(store);
   if (!machine.mountPoint.empty()) places.push_back(machine.mountPoint);
   for (auto& inner : places) {
     for (auto& outer : places) {
@@ -56,14 +78,14 @@ void checkPlaces(const Machine& machine) {
 }
 
 void checkNewData(const Daemon& daemon) {
+  refuseUnmountedDisk(daemon);
   auto entries = entriesOf(daemon.data());
   std::erase(entries, kNewStoreWord);
   if (!entries.empty()) {
     failCommand(kExitUnsafe, daemon.data() + " holds other files, such as " + entries[0] +
                                  chooseAnother(daemon));
   }
-  auto existing = std::filesystem::absolute(daemon.data());
-  while (!std::filesystem::exists(existing)) existing = existing.parent_path();
+  auto existing = existingPartOf(daemon.data());
   struct statvfs disk {};
   KJ_SYSCALL(statvfs(existing.c_str(), &disk), existing.c_str());
   auto free = disk.f_bavail * disk.f_frsize;
@@ -77,6 +99,29 @@ void checkNewData(const Daemon& daemon) {
             sizeText(kFreeBytesMin) + " are needed";
   }
   if (!fault.empty()) failCommand(kExitFailed, existing.string() + fault + chooseAnother(daemon));
+}
+
+std::vector<std::string> sharedDiskWarnings(const Machine& machine) {
+  std::map<dev_t, std::string> users;
+  std::vector<std::string> warnings;
+  auto add = [&](const Daemon& store, bool isNew) {
+    struct stat status {};
+    if (stat(existingPartOf(store.data()).c_str(), &status) != 0) return;
+    auto [user, isFirst] = users.emplace(status.st_dev, store.data());
+    if (isFirst || !isNew) return;
+    warnings.push_back(store.data() + " is on the same file system as " + user->second +
+                       ", so their stores share its space and fail together. Is a disk not "
+                       "mounted?");
+  };
+  for (auto* list : {&machine.stores, &machine.otherStores}) {
+    for (auto& store : *list) {
+      if (store.hasData()) add(store, false);
+    }
+  }
+  for (auto& store : machine.stores) {
+    if (!store.hasData()) add(store, true);
+  }
+  return warnings;
 }
 
 void checkMountable(const std::string& mountPoint) {

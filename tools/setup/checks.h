@@ -11,7 +11,11 @@ void checkPlaces(const Machine& machine);
 // The data directories and the mount point do not contain each other, and no data lies on DFS. Call it first: it enters none of them.
 
 void checkNewData(const Daemon& daemon);
-// Its directory is missing or empty, on a writable file system with room.
+// Its directory is missing or empty, on a writable file system with room, and not below an unmounted
+// entry of /etc/fstab.
+
+std::vector<std::string> sharedDiskWarnings(const Machine& machine);
+// One for each new store that shares its file system with another store.
 
 void checkMountable(const std::string& mountPoint);
 // There is FUSE, and the directory is missing or empty, or DFS is mounted there.

@@ -39,6 +39,7 @@ bool isMountInUse(const std::string& point) {
 class Departure {
  public:
   explicit Departure(bool noSystemd) : services_(newServices(noSystemd)) {
+    std::ranges::move(machine_.otherStores, std::back_inserter(machine_.stores));
     for (auto& store : machine_.stores) daemons_.push_back(&store);
     daemons_.push_back(&machine_.nameServer);
     std::erase_if(daemons_, [](auto* daemon) { return !daemon->config.exists(); });
@@ -79,6 +80,9 @@ class Departure {
     for (auto& store : machine_.stores) {
       if (!store.config.exists()) continue;
       auto identity = probe_.identityOfStore(store.data());
+      auto isNamesake = [&store](auto& one) { return one.name == store.name(); };
+      bool isGone = !identity.cluster && findListed(cluster_->stores, isNamesake) == nullptr;
+      if (isGone) continue;
       if (identity.cluster != cluster_->cluster) {
         failCommand(kExitUnsafe, store.data() +
                                      " holds no store of this cluster. Mount its disk, or run `dfs "
@@ -167,7 +171,7 @@ class Departure {
   }
 
   const std::unique_ptr<Services> services_;
-  Machine machine_{SetupRequest(), true};
+  Machine machine_{SetupRequest()};
   std::vector<Daemon*> daemons_;  // that are set up
   Probe probe_;
   KnownCluster cluster_{probe_};

@@ -12,7 +12,10 @@ struct Daemon {
   std::string program;
   std::string unit;  // also names its log and pid file without systemd
   ConfigFile config;
+  bool isRequested = false;  // a store that the request names; otherwise it was found in /etc/dfs
+  StorageClass requestedClass = StorageClass::ANY;
 
+  bool isOptional() const { return !isRequested && unit != program; }  // unless it is the first
   bool isNameServer() const { return program == "dfs-nameserver"; }
   std::string title() const;  // "name server host1"
   std::string name() const;
@@ -27,11 +30,11 @@ struct Daemon {
 };
 
 struct Machine {
-  Machine(const SetupRequest& request, bool withFurtherStores);
-  // withFurtherStores: also those of /etc/dfs/store-*.toml that have data. Throws (usage) if request and settings disagree.
+  explicit Machine(const SetupRequest& request);  // throws (usage) if request and settings disagree
 
   Daemon nameServer;  // whether it is to run is decided later
-  std::vector<Daemon> stores;
+  std::vector<Daemon> stores;       // that are to run; that of store.toml first
+  std::vector<Daemon> otherStores;  // that are set up, but lack their disk or are not concerned
   ConfigFile client;
   std::string mountPoint;  // empty: none
 };

@@ -47,7 +47,7 @@ void refuseIfClone(Probe& probe, const std::vector<std::string>& cluster, const 
       kExitUnsafe,
       "this machine is a clone of " + daemon.name() +
           ". To make it a machine of its own, check that the cluster is healthy without it; "
-          "then stop dfs-nameserver and dfs-storaged here, delete their data directories "
+          "then stop dfs-nameserver and each dfs-storaged here, delete their data directories "
           "and /etc/dfs, and join with a new invitation");
 }
 

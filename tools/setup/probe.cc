@@ -40,7 +40,8 @@ ListedDaemon listedStore(const status::Store& store) {
           .host = store.host,
           .drained = store.duty == status::StoreDuty::DRAINED,
           .moving = moving ? moving->text : "",
-          .stuck = moving && moving->chains != 0 && moving->stuckChains == moving->chains};
+          .stuck = moving && moving->chains != 0 && moving->stuckChains == moving->chains,
+          .storageClass = store.storageClass.value_or("")};
 }
 
 void readStatus(const status::Cluster& cluster, ClusterReport& state) {

@@ -31,6 +31,7 @@ struct ListedDaemon {
   bool drained = false;
   std::string moving = {};  // progress, for people
   bool stuck = false;       // all that is left to move
+  std::string storageClass = {};  // empty: not known
 };
 
 struct ClusterReport {

@@ -34,8 +34,13 @@ template <typename Step> void tryToPrint(const std::string& command, Step step) 
 
 SetupRequest fittedToRole(SetupRequest request, const std::optional<ClusterReport>& given) {
   if (roleOfMachine(request, given) == Role::SERVER) return request;
+  if (request.onlyStores) {
+    failCommand(kExitDenied,
+                "this machine's key is for a client, which runs no store. Join with an invitation "
+                "from `dfs invite server`");
+  }
   if (request.withNameServer || request.tieBreaker || request.newStore ||
-      !request.nameData.empty() || !request.storeData.empty()) {
+      !request.nameData.empty() || !request.stores.empty()) {
     failCommand(kExitDenied,
                 std::string(request.invitation ? "this invitation" : "this machine's key") +
                     " is for a client, which runs no name server or store. Omit those "

@@ -15,6 +15,7 @@
 #include "tools/setup/host.h"
 #include "tools/setup/name_server_setup.h"
 #include "tools/setup/preflight.h"
+#include "tools/setup/retirement.h"
 #include "tools/setup/security_setup.h"
 
 #include <fcntl.h>
@@ -39,12 +40,14 @@ class Setup {
   Setup(const SetupRequest& request, Probe& probe)
       : request_(request),
         services_(newServices(request.noSystemd)),
-        machine_(request, !services_->isSystemd()),
+        machine_(request),
         nameServer_(machine_.nameServer),
         probe_(probe) {}
 
   void run(std::optional<ClusterReport> given) {
+    ignoreForeignStores(given);
     preflight_.checkMachine(kj::mv(given));
+    warnOfDisks();
     if (request_.invitation) {
       throwIfInterrupted();
       security_.enroll(machine_.mountPoint);
@@ -52,6 +55,10 @@ class Setup {
     }
     created_ = request_.isInit() && !nameServer_.hasData();
     if (created_) member_.createCluster(request_.replicas, !request_.open);
+    // Otherwise the first chains are made when one store has registered.
+    bool expectsStores = created_ && machine_.stores.size() > 1;
+    if (expectsStores)
+      nameServer_.config.suggest("nodes_expected", std::to_string(machine_.stores.size()));
     if (nameServer_.hasData() && !request_.noNameServer) member_.resume(preflight_.given());
     if (request_.isInit() && !created_) resumeStores();
     if (member_.own() && !request_.isInit())
@@ -65,21 +72,23 @@ class Setup {
     if (leftOut) member_.retire(joins);
     if (joins) member_.joinGroup();
     if (member_.own()) services_->startAtBoot(nameServer_, true, rollback_);
-    for (auto& store : machine_.stores) {
-      if (preflight_.isOutdated(store.config) && store.hasData())
-        startStore(store);  // a mount waits for it
-    }
+    // A mount waits for these.
+    startStores([this](auto& one) { return preflight_.isOutdated(one.config) && one.hasData(); });
     writeSettings(machine_.client);
     if (!machine_.mountPoint.empty() && preflight_.isOutdated(machine_.client))
       services_->replaceMountSource(machine_.mountPoint, machine_.client.get("nameserver"),
                                     rollback_);
     if (!machine_.mountPoint.empty()) mount();
     if (!machine_.mountPoint.empty()) adviseOnUpdatedb();
-    bool addsStore =
-        !request_.isInit() && !machine_.stores.empty() && !machine_.stores[0].config.exists();
-    if (addsStore) security_.findPredecessors(machine_.stores[0].name());
+    bool addsStore = false;
+    for (auto& store : machine_.stores) {
+      if (request_.isInit() || store.config.exists()) continue;
+      addsStore = true;
+      security_.findPredecessors(store.name());
+    }
     // Last, because data moves to a store as soon as it has registered.
-    for (auto& store : machine_.stores) startStore(store);
+    startStores([](auto&) { return true; });
+    if (expectsStores) nameServer_.config.change("nodes_expected", "", rollback_);
     if (addsStore) awaitReplicas();
     throwIfInterrupted();
     recordAddress(nameServer_);
@@ -93,6 +102,36 @@ class Setup {
   std::string undo() { return rollback_.run(); }
 
  private:
+  struct StoreLaunch {
+    Daemon& store;
+    bool isNew = !store.hasData();
+    bool wasSetUp = !isNew && store.config.exists();
+    bool started = false;
+  };
+
+  void ignoreForeignStores(const std::optional<ClusterReport>& given) {
+    // Further disks may have been given to another cluster by hand.
+    if (std::ranges::none_of(machine_.stores, &Daemon::isOptional)) return;
+    auto clusterOf = [this](auto& store) { return probe_.identityOfStore(store.data()).cluster; };
+    auto own = given ? given->cluster : clusterOf(machine_.stores[0]);
+    if (request_.invitation) own = request_.invitation->cluster;
+    std::erase_if(machine_.stores, [&](auto& store) {
+      auto its = store.isOptional() ? clusterOf(store) : Uuid();
+      return own && its && its != own;
+    });
+  }
+
+  void warnOfDisks() const {
+    for (auto& warning : sharedDiskWarnings(machine_)) printStep("warning: " + warning);
+    if (request_.onlyStores) return;
+    for (auto& store : machine_.otherStores) {
+      printStep("warning: " + store.title() + " is not started, because " + store.data() +
+                " holds no store. Mount its disk and repeat the command; if the disk is lost, run "
+                "`dfs node add " +
+                store.data() + " --new-store`");
+    }
+  }
+
   void resumeStores() {
     // The name server waits for its stores before it serves, and after a restore they know of later revocations (A12).
     for (auto& store : machine_.stores) {
@@ -189,43 +228,91 @@ class Setup {
     printStep(point + (mounted ? ": mounted already" : ": mounted"));
   }
 
-  void startStore(Daemon& store) {
-    bool isNew = !store.hasData();
-    bool wasSetUp = !isNew && store.config.exists();
+  void startStores(const std::function<bool(const Daemon&)>& isWanted) {
+    std::vector<StoreLaunch> launches;
+    for (auto& store : machine_.stores) {
+      if (!isWanted(store)) continue;
+      if (!store.isOptional() || listedStore(store) != nullptr) {
+        launches.push_back({store});
+        continue;
+      }
+      // It may have been removed from the cluster, which only its daemon is told.
+      auto failure = kj::runCatchingExceptions([&]() { launchStores({{store}}); });
+      throwIfInterrupted();
+      KJ_IF_MAYBE(e, failure) printStep("warning: " + sentenceOfFailure(*e));
+    }
+    launchStores(kj::mv(launches));
+  }
+
+  void launchStores(std::vector<StoreLaunch> launches) {
+    // Each step for all of them: most failures come before any has registered.
+    for (auto& one : launches) prepareStore(one.store, one.isNew);
+    for (auto& one : launches)
+      one.started = starter_.start(one.store, !one.wasSetUp) || resumed_.contains(one.store.unit);
+    std::vector<const Daemon*> added;
+    for (auto& one : launches) {
+      starter_.await(one.store, "has not registered", [&]() {
+        auto* listed = cluster_.refresh() ? listedStore(one.store) : nullptr;
+        bool needsChains = created_ && &one == &launches.back();
+        return listed != nullptr && listed->online && (cluster_->hasChains || !needsChains);
+      });
+      if (one.isNew && !request_.isInit()) added.push_back(&one.store);
+    }
+    awaitCalls(kj::mv(added));
+    for (auto& one : launches) reportStore(one.store, one.started);
+  }
+
+  void prepareStore(Daemon& store, bool isNew) {
     auto* known = listedStore(store);
     bool movesZone = !request_.zone.empty() && request_.zone != store.config.get("zone");
     bool isLost = known == nullptr || !known->online;
+    bool setsClass = store.requestedClass != StorageClass::ANY && (isNew || !store.config.exists());
+    if (setsClass) store.config.suggest("class", className(store.requestedClass));
+    auto zone = machine_.client.get("zone");
+    if (request_.onlyStores && machine_.otherStores.empty() && !zone.empty())
+      store.config.suggest("zone", zone);
     if (writeSettings(store.config) && (movesZone || isLost) && services_->runs(store))
       services_->stop(store);
+    if (setsClass) store.config.change("class", className(store.requestedClass), rollback_);
     if (isNew) {
       if (services_->runs(store)) services_->stop(store);
       rollback_.keepEmpty(store.data());
       if (!created_) rollback_.add([this, &store]() { withdrawStore(store); });
       if (request_.newStore) replaceFile(store.data() + "/" + kNewStoreWord, "");
     }
-    services_->startAtBoot(store, true, rollback_);
-    bool started = starter_.start(store, !wasSetUp) || resumed_.contains(store.unit);
-    starter_.await(store, "has not registered", [&]() {
-      auto* listed = cluster_.refresh() ? listedStore(store) : nullptr;
-      return listed != nullptr && listed->online && (cluster_->hasChains || !created_);
-    });
-    if (isNew && !request_.isInit()) awaitCall(store);
-    reportDaemon(store, started ? "started" : "running");
+    if (!store.isOptional()) services_->startAtBoot(store, true, rollback_);
   }
 
-  void awaitCall(const Daemon& store) {
+  void awaitCalls(std::vector<const Daemon*> stores) {
     // Stores call their neighbours in a chain every few seconds, and report one that does not answer (H4).
-    auto isOther = [&](auto& one) { return one.online && one.name != store.name(); };
-    if (!cluster_->hasChains || findListed(cluster_->stores, isOther) == nullptr) return;
+    auto* own = stores.empty() ? nullptr : listedStore(*stores[0]);
+    auto isElsewhere = [own](auto& one) { return one.online && one.host != own->host; };
+    if (own == nullptr || !cluster_->hasChains) return;
+    if (findListed(cluster_->stores, isElsewhere) == nullptr) return;
     waitUntil(kCallWaitMs, [&]() {
-      if (isCalledFromElsewhere(portOf(store.listen()[0]))) return true;
+      std::erase_if(stores,
+                    [](auto* store) { return isCalledFromElsewhere(portOf(store->listen()[0])); });
+      if (stores.empty()) return true;
       cluster_.refresh();
       for (auto& pair : cluster_->storesApart) {
         auto words = split(pair, ' ');
-        if (words.at(0) == store.name() || words.at(2) == store.name()) refuseUnreached(store);
+        for (auto* store : stores) {
+          if (words.at(0) == store->name() || words.at(2) == store->name()) refuseUnreached(*store);
+        }
       }
       return false;
     });
+  }
+
+  void reportStore(const Daemon& store, bool started) {
+    auto* listed = listedStore(store);
+    auto recorded = listed == nullptr ? "" : listed->storageClass;
+    reportDaemon(store, started ? "started" : "running", recorded);
+    std::string requested = className(store.requestedClass);
+    if (store.requestedClass == StorageClass::ANY || recorded.empty() || recorded == requested)
+      return;
+    printStep("warning: a store keeps its first class; `dfs node class " + store.name() + " " +
+              requested + "` changes it");
   }
 
   void awaitReplicas() {
@@ -262,6 +349,11 @@ class Setup {
 
   void summarize() {
     if (request_.isClient) return;
+    if (request_.onlyStores) {
+      if (!services_->isSystemd())
+        printStep("Nothing restarts it without systemd: after a reboot, `dfs join` starts all.");
+      return;
+    }
     auto online = [this]() {
       auto& all = cluster_->nameServers;
       return static_cast<size_t>(
@@ -341,17 +433,7 @@ void forgetSettingsOfTheEnvironment() {
   for (auto& name : names) unsetenv(name.c_str());
 }
 
-}  // namespace
-
-kj::AutoCloseFd beginSetup() {
-  if (geteuid() != 0) failCommand(kExitDenied, "only root can set up a machine; use sudo");
-  umask(022);
-  forgetSettingsOfTheEnvironment();
-  return lockSetup();
-}
-
-void setUpMachine(const SetupRequest& request) {
-  auto lock = beginSetup();
+void runSetup(const SetupRequest& request) {
   DeferredSignals deferred;
   Probe probe;
   // Asked once: the role and the checks must go by the same answer.
@@ -363,6 +445,34 @@ void setUpMachine(const SetupRequest& request) {
     if (!outcome.empty()) printStep(outcome);
   });
   setup.run(kj::mv(given));
+}
+
+}  // namespace
+
+kj::AutoCloseFd beginSetup() {
+  if (geteuid() != 0) failCommand(kExitDenied, "only root can set up a machine; use sudo");
+  umask(022);
+  forgetSettingsOfTheEnvironment();
+  return lockSetup();
+}
+
+void setUpMachine(const SetupRequest& request) {
+  auto lock = beginSetup();
+  runSetup(request);
+}
+
+void addStore(SetupRequest request) {
+  auto lock = beginSetup();
+  auto addresses = ConfigFile("client", "client").list("nameserver");
+  if (addresses.empty()) addresses = ConfigFile("store", "store").list("nameserver");
+  if (addresses.empty()) {
+    failCommand(kExitNotFound,
+                "this machine is in no cluster; give the directory to `dfs init` or `dfs join` "
+                "with --store-data");
+  }
+  request.join = withRemembered(kj::mv(addresses));
+  request.onlyStores = request.noNameServer = request.noMount = true;
+  runSetup(request);
 }
 
 }  // namespace dfs

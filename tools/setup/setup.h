@@ -1,5 +1,5 @@
 #pragma once
-// `dfs init` and `dfs join`: make this machine part of a cluster.
+// `dfs init`, `dfs join` and `dfs node add`: make this machine part of a cluster.
 //
 // Thread: main's, before any other is started. Errors: those of common/program/command_failure.h.
 // Invariants:
@@ -8,6 +8,7 @@
 //   3. Each step first looks at what is there, so a repeated run completes one that was killed.
 //   4. An invitation is spent after the checks that need no key. The key stays if a later step fails.
 
+#include "common/base/storage_policy.h"
 #include "common/crypto/invitation.h"
 
 #include <kj/io.h>
@@ -17,6 +18,13 @@
 #include <vector>
 
 namespace dfs {
+
+struct StoreRequest {
+  std::string data;
+  StorageClass storageClass = StorageClass::ANY;  // ANY: the daemon detects it
+  std::string name = {};                          // these two only from `dfs node add`
+  uint16_t port = 0;
+};
 
 struct SetupRequest {
   // Empty or 0: as this machine's settings say, else the default.
@@ -28,7 +36,7 @@ struct SetupRequest {
   std::string advertise;  // a host name or an IP address, without a port
   uint16_t port = 0;
   std::string nameData;
-  std::string storeData;
+  std::vector<StoreRequest> stores;
   std::string mountPoint = "/mnt/dfs";
   std::string replicas;
   std::string embedded;  // the data directory of an embedded cluster to take over
@@ -40,6 +48,7 @@ struct SetupRequest {
   bool newKey = false;
   bool noMount = false;
   bool noSystemd = false;
+  bool onlyStores = false;  // those in `stores`; addStore() sets it
   bool isClient = false;  // by its key or invitation; setUpMachine() finds that out
 
   bool isInit() const { return join.empty(); }
@@ -51,5 +60,8 @@ kj::AutoCloseFd beginSetup();
 
 void setUpMachine(const SetupRequest& request);
 // Prints each step on stdout.
+
+void addStore(SetupRequest request);
+// Likewise, for request.stores on a machine that is in a cluster. Its other daemons are left alone.
 
 }  // namespace dfs

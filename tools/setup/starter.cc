@@ -55,9 +55,9 @@ void printStep(const std::string& line) {
   std::cout << shown(line) << std::endl;
 }
 
-void reportDaemon(const Daemon& daemon, const std::string& state) {
+void reportDaemon(const Daemon& daemon, const std::string& state, const std::string& storageClass) {
   printStep(daemon.title() + ": " + state + " at " + daemon.publicAddress() + ", data in " +
-            daemon.data());
+            daemon.data() + (storageClass.empty() ? "" : ", class " + storageClass));
 }
 
 void refuseUnreached(const Daemon& daemon) {

@@ -27,7 +27,8 @@ class DaemonStarter {
 };
 
 void printStep(const std::string& line);
-void reportDaemon(const Daemon& daemon, const std::string& state);
+void reportDaemon(const Daemon& daemon, const std::string& state,
+                  const std::string& storageClass = "");
 [[noreturn]] void refuseUnreached(const Daemon& daemon);
 
 }  // namespace dfs

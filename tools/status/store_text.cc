@@ -28,11 +28,12 @@ std::string scrubRoundText(const status::Store& store) {
 
 std::string nodeTable(const std::vector<status::Store>& stores) {
   std::vector<Cells> rows{
-      {"NAME", "ID", "HOST", "ZONE", "STATE", "HOLDS", "FREE", "CHAINS", "DOING"}};
+      {"NAME", "ID", "HOST", "ZONE", "CLASS", "STATE", "HOLDS", "FREE", "CHAINS", "DOING"}};
   for (auto& store : stores) {
     rows.push_back({store.name, std::to_string(store.id), store.host, store.zone,
-                    store.state.name(), sizeText(store.heldBytes), sizeText(store.freeBytes),
-                    std::to_string(store.chains.serving), activityText(store)});
+                    store.storageClass.value_or(""), store.state.name(), sizeText(store.heldBytes),
+                    sizeText(store.freeBytes), std::to_string(store.chains.serving),
+                    activityText(store)});
   }
   return tableText(std::move(rows));
 }

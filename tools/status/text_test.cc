@@ -115,9 +115,11 @@ TEST(GroupText, ListsRoleAndLag) {
 }
 
 TEST(StoreText, ListsActivity) {
-  EXPECT_EQ(nodeTable({drainingStore()}),
-            R"(NAME  ID  HOST  ZONE  STATE   HOLDS  FREE  CHAINS  DOING
-s     4   h     -     online  5 B    10 B  3       draining, 40%: 3 B left; in maintenance until noon
+  auto store = drainingStore();
+  store.storageClass = "ssd";
+  EXPECT_EQ(nodeTable({store}),
+            R"(NAME  ID  HOST  ZONE  CLASS  STATE   HOLDS  FREE  CHAINS  DOING
+s     4   h     -     ssd    online  5 B    10 B  3       draining, 40%: 3 B left; in maintenance until noon
 )");
 }
 

@@ -72,10 +72,11 @@ crash() { # MACHINE: all its processes die, and it is as after a reboot
     umount -ilq /mnt/dfs; rm -rf /run/dfs'
 }
 with_systemd() { # MACHINE: it gets the units, and a stand-in for systemctl
-  local unit
+  local unit flags=''
   ln -sf "$here/long/systemctl" "$ROOT/programs/"
-  for unit in dfs-nameserver dfs-storaged; do
-    sed "s,@programs@,$ROOT/programs,; s/@store_[a-z]*@//" "$source/packaging/systemd/$unit.service.in" |
+  for unit in dfs-nameserver dfs-storaged dfs-storaged@; do
+    [ $unit != dfs-storaged@ ] || flags=' --config /etc/dfs/store-%i.toml'
+    sed "s,@programs@,$ROOT/programs,; s,@store_flags@,$flags,; s/@store_[a-z]*@//" "$source/packaging/systemd/${unit%@}.service.in" |
       on "$1" "mkdir -p /run/systemd/system /etc/systemd/system; cat > /etc/systemd/system/$unit.service"
   done
 }

@@ -23,12 +23,11 @@ for block in variables encrypt verify rekey start; do
   sed -n "/^\`\`\`sh $block\$/,/^\`\`\`\$/ { /^\`\`\`/!p }" "$here/../../docs/encryption.md" | grep . > "$d/etc/guide/$block" ||
     fail "the guide has no block $block"
 done
-grep -A1 '^dfs config init store --file /etc/dfs/store-b' "$here/../../docs/operations.md" |
-  sed 's/host1:/192.0.2.1:/' > "$d/etc/guide/add-store"
+grep '^dfs node add /srv/dfs/b/' "$here/../../docs/operations.md" > "$d/etc/guide/add-store"
 cat >> "$d/etc/common" <<'T'
 unset DFS_NAMESERVER
 guide() { bash -ec "$(sed -n "${2:-1}p" /etc/guide/variables; cat "/etc/guide/$1")"; } # BLOCK [DISK-NUMBER]
-has_second_store() { for _ in $(seq 90); do dfs status | grep -q 'host2-b  *online' && return; sleep 1; done; return 1; }
+has_second_store() { for _ in $(seq 90); do dfs status | grep -q 'host1-b  *online' && return; sleep 1; done; return 1; }
 T
 
 say "setting up"
