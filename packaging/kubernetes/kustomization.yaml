@@ -6,7 +6,7 @@ resources:
   - priority-classes.yaml
   - network-policy.yaml
   - nameserver.yaml
-  - stores.yaml
+  - stores
   - gateway.yaml
   - mounts.yaml
 images:

@@ -15,6 +15,7 @@ API_OF = {'Namespace': 'v1', 'Service': 'v1', 'DaemonSet': 'apps/v1', 'Deploymen
 CUSTOM = [('snapshot.storage.k8s.io/v1', 'VolumeSnapshotClass')]  # these have no published model
 KIND_NAMED_BY = {'priorityClassName': 'PriorityClass', 'serviceAccountName': 'ServiceAccount', 'storageClassName': 'StorageClass',
                  'claimName': 'PersistentVolumeClaim', 'provisioner': 'CSIDriver', 'driver': 'CSIDriver'}
+PROVIDED = [('PriorityClass', 'system-node-critical'), ('StorageClass', 'local-ssd')]  # by Kubernetes or its administrator
 POD_NAME = 'statefulset.kubernetes.io/pod-name'
 SCALARS = {'str': [str], 'int': [int], 'bool': [bool], 'object': [int, str]}  # the models call IntOrString an object
 
@@ -119,7 +120,7 @@ def references(value):
 
 
 def reference_faults(objects):
-    known = [(item['kind'], item['metadata']['name']) for item in objects] + [('PriorityClass', 'system-node-critical')]
+    known = [(item['kind'], item['metadata']['name']) for item in objects] + PROVIDED
     yield from (f'there is no {kind} {name}' for kind, name in references(objects) if (kind, name) not in known)
     workloads = [item for item in objects if 'template' in item.get('spec', {})]
     for workload in workloads:

@@ -4,7 +4,7 @@
 
 render() { KUBECONFIG=/dev/null kubectl kustomize "$here/../../packaging/$1"; }
 {
-  for part in kubernetes{,/example,/csi,/csi/example}; do render "$part"; echo ---; done
+  for part in kubernetes{,/ssd,/example,/csi,/csi/example}; do render "$part"; echo ---; done
   cat "$here/../../packaging/kubernetes/csi/snapshot-class.yaml"
   echo ---
   cat "$here/../../packaging/kubernetes/csi/policy-classes.yaml"
@@ -27,6 +27,11 @@ refused 's/replicas: 3/replicas: 4/' 'no Service leads to dfs-nameserver-3' 'sto
 refused 's/optional: true/optional: false/; s/secretName: dfs-client-key/secretName: dfs-server-key/' \
   'dfs-store cannot start without dfs-server-key' 'gateway does not use dfs-client-key'
 refused 's/DFS_ZONE/OTHER/' {store,mount,driver}' is not told its zone'
+
+say "the stores on SSDs share nodes with the others, but no name or selector"
+render kubernetes/ssd > "$ROOT/ssd.yaml"
+ends_with 0 'value: ssd' grep -A1 DFS_CLASS "$ROOT/ssd.yaml"
+! grep 'dfs-store$' "$ROOT/ssd.yaml" || fail "they refer to the other stores"
 
 say "the zone reaches the programs"
 node_mount() { bash -c '. "$0"; on_node() { echo "$@"; }; start_mount mount no' "$here/../../packaging/containers/dfs-node-lib.sh"; }

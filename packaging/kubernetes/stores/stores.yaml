@@ -62,6 +62,7 @@ spec:
           env:
             - {name: DFS_NAMESERVER, value: "dfs-nameserver-0:7400,dfs-nameserver-1:7400,dfs-nameserver-2:7400"}
             - {name: DFS_KEYS, value: /keys}
+            - {name: DFS_CLASS, value: auto} # ssd or hdd; virtual disks are often detected wrongly
             - {name: DFS_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}} # as --zone
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
