@@ -18,6 +18,7 @@
 #include "fuse-client/ops/kernel_calls.h"
 #include "fuse-client/ops/limit_client.h"
 #include "fuse-client/ops/lock_calls.h"
+#include "fuse-client/ops/policy_client.h"
 #include "fuse-client/ops/quota_client.h"
 #include "fuse-client/ops/read_calls.h"
 #include "fuse-client/ops/renamer.h"
@@ -98,6 +99,7 @@ class Client final : public Vfs {
   bool isKnownToLackAcls(InodeId ino) override;
   bool isSnapName(const std::string& name) override { return snaps_.isName(name); }
   Quotas& quotas() override { return quotas_; }
+  Policies& policies() override { return policies_; }
   Snapshots& snapshots() override { return snapshots_; }
   Offsite& offsite() override { return offsite_; }
   LoadLimits& loadLimits() override { return limits_; }
@@ -178,6 +180,7 @@ class Client final : public Vfs {
   Allocator allocator_;
   RangeCopier copier_;
   JournalReplay replay_;
+  Relocator relocator_;
   // ops/
   KernelCalls kernelCalls_;
   InodeRefs refs_;
@@ -194,6 +197,7 @@ class Client final : public Vfs {
   RecoveredCopies copies_;
   Recovery recovery_;
   QuotaClient quotas_;
+  PolicyClient policies_;
   // history/
   PastTree pastTree_;
   StoredSnaps snaps_;

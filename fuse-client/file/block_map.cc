@@ -157,6 +157,12 @@ void BlockMap::cut(uint64_t index, uint32_t end) {
   dirty_.insert(index);
 }
 
+void BlockMap::relocate(uint64_t index, BlockId block) {
+  auto& row = rows_.at(index);
+  row.block = block;
+  row.shared = false;
+}
+
 void BlockMap::share(uint64_t first, uint64_t count) {
   ++cuts_;  // rows that were asked for before do not say it yet
   auto i = rows_.lower_bound(first);

@@ -87,6 +87,7 @@ class BlockMap {
   void punch(uint64_t first, uint64_t end);
   void cut(uint64_t index, uint32_t end);
   // Bytes of a block from there on mean nothing any more; end > 0. To be published, as a write.
+  void relocate(uint64_t index, BlockId block);  // the row has that copy of its block instead
   void share(uint64_t first, uint64_t count);
   // These rows' blocks are named elsewhere too.
   void clone(const BlockMap& from, uint64_t fromFirst, uint64_t count, uint64_t toFirst,

@@ -2,11 +2,14 @@
 
 #include "common/posix/file_time.h"
 
+#include <algorithm>
+
 namespace dfs {
 
 void Contents::take(schema::Attr::Reader attr) {
   publishedSize_ = attr.getSize();
   quota_ = InodeId(attr.getQuota());
+  policy_ = fromWire(attr.getPolicy());
   allocatedBase_ = attr.getAllocated();
   takeTimes(attr);
   dataDirty_ = false;
@@ -81,7 +84,21 @@ void Contents::addCharge(QuotaCharge charge) {
   if (charges_.empty() || !charges_.back().absorb(charge)) charges_.push_back(kj::mv(charge));
 }
 
+void Contents::abandonProvisional(uint64_t epoch) {
+  auto block = std::exchange(provisional_, {});
+  auto isBeside = [&](BlockId other) { return other != block && other.chain() == block.chain(); };
+  bool isAlone =
+      std::ranges::none_of(replaced_, isBeside) &&
+      std::ranges::none_of(map_.rows(), isBeside, [](auto& one) { return one.second.block; });
+  replaced_.push_back(block);
+  if (!isAlone) return;
+  std::erase_if(unsynced_, [&](auto& one) {
+    return one.first.chain == block.chain() && one.first.epoch == epoch;
+  });
+}
+
 Contents::Publish Contents::beginPublish() {
+  provisional_ = {};
   Publish publish{.replaced = replaced_,
                   .journalMark = journal_.mark(),
                   .size = map_.size(),

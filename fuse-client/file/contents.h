@@ -49,8 +49,19 @@ class Contents {
   std::vector<BlockId> unpublishedBlocks() const;
   InodeId quota() const { return quota_; }  // the nearest; 0: none
   void setQuota(InodeId quota) { quota_ = quota; }
+  StoragePolicy policy() const { return policy_; }  // of its new blocks
+  void setPolicy(StoragePolicy policy) { policy_ = policy; }
   void addCharge(QuotaCharge charge);  // of a write that is done; it ends with the next publish
   bool isCharged() const { return !charges_.empty(); }
+
+  // --- the first block, while it may still move because the file grows (J3)
+  void setProvisional(BlockId block) { provisional_ = block; }  // until a publish begins
+  bool isProvisional() const {
+    return provisional_ != BlockId() && provisional_ == map_.blockOf(0);
+  }
+  void abandonProvisional(uint64_t epoch);
+  // Before its copy enters the row. It was read in that epoch of its chain or an earlier one, so the
+  // copy has all writes of that epoch, and they need no sync. REQUIRES: isProvisional()
 
   // --- sync and publish
   bool onlyOverwritten() const { return map_.dirty().empty() && map_.size() == publishedSize_; }
@@ -113,6 +124,8 @@ class Contents {
   std::vector<BlockId> replaced_;
   bool metadataDurable_ = false;
   InodeId quota_;
+  StoragePolicy policy_;
+  BlockId provisional_;
   std::vector<QuotaCharge> charges_;
 };
 

@@ -1,6 +1,11 @@
 #include "fuse-client/file/file_leases.h"
 
 namespace dfs {
+namespace {
+
+constexpr uint32_t kBothTries = 8;
+
+}  // namespace
 
 FileLeases::FileLeases(Env& env, Session& session, MetadataCache& cache,
                        DirectoryLeases& directoryLeases, Mutations& mutations,
@@ -27,6 +32,33 @@ kj::Promise<Outcome<LeasedFile>> FileLeases::acquire(File& file, bool append) {
 
 LeasedFile FileLeases::guard(File& file, kj::Own<LeaseUse> use) {
   return {file, kj::mv(use), mutations_, metadata_, files_, flusher_};
+}
+
+Task<Outcome<FileLeases::Both>> FileLeases::acquireBoth(kj::Own<File> from, kj::Own<File> to) {
+  Both both;
+  bool same = from.get() == to.get();
+  for (uint32_t tries = 0; tries < kBothTries; ++tries) {
+    auto first = co_await exclusive(kj::addRef(*from));
+    if (!first.ok()) co_return first.err();
+    bool second = same || (to->held() && !to->recovering() && !to->lease().recalled() &&
+                           session_.leaseValid());
+    if (second) {
+      if (!same) both.from = kj::heap(guard(*from, kj::mv(*first)));
+      both.to = kj::heap(guard(*to, same ? kj::mv(*first) : to->lease().use()));
+      co_return kj::mv(both);
+    }
+    *first = nullptr;  // not while the other is waited for
+    auto other = co_await exclusive(kj::addRef(*to));
+    if (!other.ok()) co_return other.err();
+  }
+  co_return Errno::AGAIN;
+}
+
+Task<Outcome<FileLeases::Both>> FileLeases::acquireToRelocate(kj::Own<File> file,
+                                                              kj::Own<File> keeper) {
+  auto listed = relocating_.insert(file->ino());
+  KJ_DEFER(relocating_.erase(listed));
+  co_return co_await acquireBoth(kj::mv(file), kj::mv(keeper));
 }
 
 Task<Outcome<kj::Own<LeaseUse>>> FileLeases::exclusive(kj::Own<File> file, bool append) {
@@ -75,12 +107,16 @@ Task<void> FileLeases::requestGrant(kj::Own<File> file) {
     auto mark = file->xattrs().mark();
     co_await directoryLeases_.handOver(file->ino());
     auto change = cache_.begin(file->ino());  // for others from the answer on, and here
+    // A program's write shares this request, and must neither give up nor pass a mirror's seal.
+    bool relocates = relocating_.contains(file->ino()) && !file->isOpenForWrite();
+    auto make = [ino, relocates](schema::Session::Client& session) {
+      auto request = session.acquireRequest();
+      request.setIno(ino);
+      request.setRelocates(relocates);
+      return request;
+    };
     auto tried = co_await attempt(kj::Promise<capnp::Response<schema::Session::AcquireResults>>(
-        metadata_.ask<schema::Session::AcquireResults>([ino](schema::Session::Client& session) {
-          auto request = session.acquireRequest();
-          request.setIno(ino);
-          return request;
-        })));
+        metadata_.ask<schema::Session::AcquireResults>(make)));
     KJ_IF_MAYBE(failure, tried.failure) {
       KJ_LOG(ERROR, "a lease could not be acquired", file->ino(), *failure);
       err = errnoOf(*failure);

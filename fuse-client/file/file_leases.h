@@ -14,6 +14,8 @@
 #include "fuse-client/meta/mutations.h"
 #include "fuse-client/remote/session.h"
 
+#include <set>
+
 namespace dfs {
 
 class FileLeases {
@@ -26,6 +28,15 @@ class FileLeases {
   kj::Promise<Outcome<LeasedFile>> acquire(File& file, bool append = false);
   // exclusive(), then guard(). The guard's first lock validates the lease.
   LeasedFile guard(File& file, kj::Own<LeaseUse> use);
+
+  struct Both {
+    kj::Own<LeasedFile> from, to;  // one and the same file: `to` alone
+  };
+  Task<Outcome<Both>> acquireBoth(kj::Own<File> from, kj::Own<File> to);
+  // It never waits for one lease while it uses the other (G9): two mounts that copy crosswise would
+  // wait for each other for ever. AGAIN: others keep taking one of them.
+  Task<Outcome<Both>> acquireToRelocate(kj::Own<File> file, kj::Own<File> keeper);
+  // The same, also in a mirror (J7). BUSY: the file's holder does not answer.
 
   Task<Outcome<kj::Own<LeaseUse>>> exclusive(kj::Own<File> file, bool append = false);
   // Acquires the lease if need be. append: the rest of a split append may go on during a recall.
@@ -51,6 +62,7 @@ class FileLeases {
   FileTable& files_;
   Flusher& flusher_;
   kj::TaskSet& tasks_;
+  std::multiset<InodeId> relocating_;
 };
 
 }  // namespace dfs

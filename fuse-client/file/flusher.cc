@@ -1,6 +1,7 @@
 #include "fuse-client/file/flusher.h"
 
 #include "common/async/detached.h"
+#include "fuse-client/file/rows.h"
 
 namespace dfs {
 
@@ -133,13 +134,7 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
           to.setPins(pins);
           to.setTellsHoles(true);
           auto list = to.initRows(piece.size());
-          for (size_t i = 0; i < piece.size(); ++i) {
-            list[i].setIndex(piece[i].index);
-            list[i].setBlock(piece[i].row.block.value);
-            list[i].setEnd(piece[i].row.end);
-            list[i].setShared(piece[i].row.shared);
-            if (!piece[i].row.holes.empty()) list[i].setHoles(piece[i].row.holes.bytes());
-          }
+          for (size_t i = 0; i < piece.size(); ++i) toWire(piece[i].index, piece[i].row, list[i]);
         },
         era);
     if (file->lease().era() != era || !file->held()) co_return Errno::IO;
@@ -156,6 +151,7 @@ Task<Errno> Flusher::publishRows(kj::Own<File> file) {
         file->kernel().committed(fromWire(response->getAttr().getDataVersion()));
         published = fromWire(response->getAttr().getMtime());
         contents.setQuota(InodeId(response->getAttr().getQuota()));
+        contents.setPolicy(fromWire(response->getAttr().getPolicy()));
         if (pins && response->getAttr().getNlink() == 0) kernel_.inodes().pin(file->ino());
       }
     }

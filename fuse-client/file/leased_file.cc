@@ -157,6 +157,15 @@ void LeasedFile::blockWritten(uint64_t index, BlockId block, const BlockUpdate& 
   markDirty();
 }
 
+void LeasedFile::moveFirstBlock(BlockId copy, uint64_t epoch) {
+  if (contents().isProvisional()) {
+    contents().abandonProvisional(epoch);
+  } else {
+    replaceBlock(0, map().blockOf(0));  // a commit has taken it meanwhile
+  }
+  blockWritten(0, copy, {});
+}
+
 void LeasedFile::shortenBlock(uint64_t index, uint32_t end) {
   contents().map().cut(index, end);
 }
@@ -236,6 +245,7 @@ kj::Promise<Errno> LeasedFile::cloneBlocks(CloneSource from, uint64_t fromFirst,
     clone.setToFirst(toFirst);
     clone.setSize(minSize);
     clone.setSnapshot(from.snapshot);
+    clone.setAnyPool(from.anyPool);
     toWire(files_.nextMtime(*file_), clone.initMtime());
   };
   return mutations_.apply(fill, file_->lease().era()).then([=, this](Applied&& applied) {
@@ -244,6 +254,32 @@ kj::Promise<Errno> LeasedFile::cloneBlocks(CloneSource from, uint64_t fromFirst,
     contents().map().clone(from.map, fromFirst, count, toFirst, minSize);
     if (from.leased != nullptr) from.leased->contents().map().share(fromFirst, count);
     contents().publishedPart(map().size());
+    contents().setMetadataDurable(false);
+    takeResult(applied);
+    return Errno::OK;
+  });
+}
+
+kj::Promise<Errno> LeasedFile::relocateBlocks(std::map<uint64_t, BlockId> copies) {
+  if (!valid()) return Errno::IO;
+  auto fill = [&](schema::Command::Builder command) {
+    auto publish = command.getDo().initPublish();
+    publish.setIno(file_->ino().value);
+    publish.setSize(map().size());
+    publish.setTellsHoles(true);
+    publish.setRelocates(true);
+    auto list = publish.initRows(copies.size());
+    uint32_t at = 0;
+    for (auto [index, block] : copies) {
+      const auto& old = map().rows().at(index);
+      toWire(index, {block, old.end, false, old.holes}, list[at++]);
+    }
+  };
+  auto sent = mutations_.apply(fill, file_->lease().era());
+  return sent.then([this, copies = kj::mv(copies)](Applied&& applied) {
+    if (!valid()) return Errno::IO;
+    if (applied.err != Errno::OK) return applied.err;
+    for (auto [index, block] : copies) contents().map().relocate(index, block);
     contents().setMetadataDurable(false);
     takeResult(applied);
     return Errno::OK;

@@ -34,6 +34,7 @@ class LeasedFile {
 
   File& file() { return *file_; }
   const BlockMap& map() const { return file_->map(); }
+  StoragePolicy policy() const { return file_->contents().policy(); }
   bool valid() const;
 
   // --- waiting for other work (invariant 1). T is Errno or an Outcome.
@@ -72,6 +73,8 @@ class LeasedFile {
   void replaceBlock(uint64_t index, BlockId unshared);
   // Before blockWritten() with a new block. unshared: the old one, unless there is none or it is shared.
   void blockWritten(uint64_t index, BlockId block, const BlockUpdate& change);
+  void setProvisional(BlockId block) { contents().setProvisional(block); }  // J3
+  void moveFirstBlock(BlockId copy, uint64_t epoch);  // as Contents::abandonProvisional()
   void shortenBlock(uint64_t index, uint32_t end);
   kj::Own<WriteJournal::Entry> addToJournal(JournalBudget& budget, FileChange change);
   void completeInJournal(WriteJournal::Entry& entry);
@@ -86,9 +89,13 @@ class LeasedFile {
     const BlockMap& map;
     LeasedFile* leased;     // null: it is in history
     uint64_t snapshot = 0;  // that has it
+    bool anyPool = false;   // as in schema::Clone
   };
   kj::Promise<Errno> cloneBlocks(CloneSource from, uint64_t fromFirst, uint64_t count,
                                  uint64_t toFirst, uint64_t minSize);
+  // X_DEV: the file's policy does not accept them (J5).
+  kj::Promise<Errno> relocateBlocks(std::map<uint64_t, BlockId> copies);
+  // Each is synced, and replaces the block of the row with that index (J7).
 
  private:
   Errno status() const { return valid() ? Errno::OK : Errno::IO; }

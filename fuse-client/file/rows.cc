@@ -10,6 +10,14 @@ void putRows(BlockMap& map, capnp::List<schema::Row>::Reader rows, uint64_t firs
   }
 }
 
+void toWire(uint64_t index, const FileRow& row, schema::Row::Builder to) {
+  to.setIndex(index);
+  to.setBlock(row.block.value);
+  to.setEnd(row.end);
+  to.setShared(row.shared);
+  if (!row.holes.empty()) to.setHoles(row.holes.bytes());
+}
+
 Task<Errno> ensureRows(MetadataClient& metadata, kj::Own<File> file, uint64_t first,
                        uint64_t last) {
   for (auto group = BlockMap::groupOf(first); group <= BlockMap::groupOf(last); ++group) {

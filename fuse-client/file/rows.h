@@ -11,6 +11,8 @@ namespace dfs {
 void putRows(BlockMap& map, capnp::List<schema::Row>::Reader rows, uint64_t first = 0,
              uint64_t end = UINT64_MAX);
 
+void toWire(uint64_t index, const FileRow& row, schema::Row::Builder to);
+
 Task<Errno> ensureRows(MetadataClient& metadata, kj::Own<File> file, uint64_t first, uint64_t last);
 // Under the lease, for a file whose block list was too long to come with it: fetches those rows unless they are known.
 

@@ -3,8 +3,6 @@
 namespace dfs {
 namespace {
 
-constexpr uint32_t kUnwantedMax = 4;  // answers with nothing else, then there is no room elsewhere
-
 Task<void> sendDiscard(Mutations* mutations, uint64_t era, std::vector<BlockId> blocks) {
   for (size_t first = 0; first < blocks.size(); first += kBlocksPerReclaimMax) {
     auto fill = [&](schema::Command::Builder command) {
@@ -18,183 +16,23 @@ Task<void> sendDiscard(Mutations* mutations, uint64_t era, std::vector<BlockId> 
 
 }  // namespace
 
+BlockIdSupply& BlockIdCache::supply(BlockIdSupply::Kind kind) {
+  return supplies_.try_emplace(kind, session_, tasks_, kind).first->second;
+}
+
 void BlockIdCache::discard(std::vector<BlockId> blocks) {
-  auto count = blocks.size();
-  if (count == 0) return;
-  blocksDiscarding_ += count;
+  if (blocks.empty()) return;
+  auto listed = discarding_.insert(discarding_.end(), blocks);
   kj::Promise<void> sent = sendDiscard(&mutations_, session_.era(), kj::mv(blocks));
-  tasks_.add(sent.attach(kj::defer([this, count]() { blocksDiscarding_ -= count; })));
+  tasks_.add(sent.attach(kj::defer([this, listed]() { discarding_.erase(listed); })));
 }
 
-kj::Promise<Outcome<BlockIdCache::Fresh>> BlockIdCache::nextForSmallFile() {
-  forgetOldSession();
-  if (--filesUntilRunsFetch_ == 0) {
-    // Early enough that the next batch is here before this one is used up.
-    filesUntilRunsFetch_ = kFilesPerRun * kRunsPerBatch / (runs_.empty() ? 2 : 1);
-    tasks_.add(kj::Promise<void>(fetchRuns()).catch_([](kj::Exception&& e) {
-      KJ_LOG(WARNING, "block ids could not be prefetched", e);
-    }));
+uint64_t BlockIdCache::blocksDiscarding(StoragePolicy policy) const {
+  uint64_t count = 0;
+  for (const auto& blocks : discarding_) {
+    for (auto block : blocks) count += session_.pools().sharesStores(block.chain(), policy) ? 1 : 0;
   }
-  if (runs_.empty()) return next(nullptr);
-  auto& run = runs_.front();
-  Fresh fresh{BlockId(run.chain, run.first++), run.batch};
-  if (--run.count == 0) runs_.pop_front();
-  return Outcome<Fresh>(fresh);
-}
-
-Task<void> BlockIdCache::fetchRuns() {
-  // The name server chooses the chains with a first, small allotment. An older one spreads the second over all chains.
-  auto era = session_.era();
-  std::vector<uint32_t> chains;
-  auto ask = [&chains](schema::Session::Client& session) {
-    auto request = session.allotRequest();
-    request.setOnChains(kj::arrayPtr(chains.data(), chains.size()));
-    request.setBlocks(kRunsPerBatch * (chains.empty() ? 1 : kFilesPerRun));
-    return request;
-  };
-  auto placed = co_await session_.ask<schema::Session::AllotResults>(kj::cp(ask));
-  for (auto range : placed.getRanges()) chains.push_back(range.getChain());
-  if (chains.empty()) co_return;
-  auto answer = co_await session_.ask<schema::Session::AllotResults>(kj::cp(ask));
-  if (answer.getErr() != Errno::OK || era != session_.era()) co_return;
-  ++batches_;
-  for (auto range : answer.getRanges()) {
-    if (range.getCount() != 0)
-      runs_.push_back({ChainId(range.getChain()), range.getFirst(), range.getCount(), batches_});
-  }
-}
-
-void BlockIdCache::forgetOldSession() {
-  if (era_ == session_.era()) return;
-  era_ = session_.era();
-  runs_.clear();
-  ranges_.clear();
-  forCopies_.clear();
-  left_ = 0;
-}
-
-void BlockIdCache::refused(uint64_t batch) {
-  std::erase_if(runs_, [&](const Range& run) { return run.batch <= batch; });
-  std::erase_if(ranges_, [&](const Range& range) {
-    if (range.batch > batch) return false;
-    left_ -= range.count;
-    return true;
-  });
-}
-
-kj::Maybe<BlockIdCache::Fresh> BlockIdCache::pop(kj::Maybe<ChainId> notOn) {
-  forgetOldSession();
-  for (size_t i = 0; i < ranges_.size(); ++i) {
-    auto range = ranges_.front();
-    ranges_.pop_front();
-    bool wrong = false;
-    KJ_IF_MAYBE(chain, notOn) wrong = *chain == range.chain;
-    if (wrong) {
-      ranges_.push_back(range);
-      continue;
-    }
-    Fresh fresh{BlockId(range.chain, range.first), range.batch};
-    ++range.first;
-    --left_;
-    if (--range.count > 0) ranges_.push_back(range);
-    return fresh;
-  }
-  return nullptr;
-}
-
-Task<Outcome<BlockIdCache::Fresh>> BlockIdCache::next(kj::Maybe<ChainId> notOn) {
-  for (uint32_t unwanted = 0;;) {
-    KJ_IF_MAYBE(fresh, pop(notOn)) {
-      if (left_ < batch_ / 2 && !aheadRuns_) {
-        aheadRuns_ = true;
-        kj::Promise<Errno> ahead = fetch();
-        tasks_.add(ahead.then(
-            [this](Errno) { aheadRuns_ = false; },  // whoever needs the ids is told the error
-            [this](kj::Exception&& e) {
-              aheadRuns_ = false;
-              KJ_LOG(WARNING, "block ids could not be prefetched", e);
-            }));
-      }
-      co_return *fresh;
-    }
-    // What is left lies on the chain that is not wanted. Nothing is left where many asked at once: others were quicker.
-    if (left_ > 0 && ++unwanted > kUnwantedMax) co_return Errno::NO_SPACE;
-    auto err = co_await fetch();
-    if (err != Errno::OK) co_return err;
-  }
-}
-
-Task<Errno> BlockIdCache::fetch() {
-  auto before = left_;
-  auto alone = co_await fetching_.alone();
-  forgetOldSession();
-  if (left_ > before) co_return Errno::OK;  // who came first has fetched for both
-  auto era = session_.era();
-  uint32_t count = batch_;
-  auto answer = co_await session_.ask<schema::Session::AllotResults>(
-      [count](schema::Session::Client& session) {
-        auto request = session.allotRequest();
-        request.setBlocks(count);
-        return request;
-      });
-  if (answer.getErr() != Errno::OK) co_return answer.getErr();
-  if (era != session_.era()) co_return Errno::OK;  // asked by the old session: nobody's now
-  forgetOldSession();
-  ++batches_;
-  for (auto range : answer.getRanges()) {
-    if (range.getCount() == 0) continue;
-    ranges_.push_back({ChainId(range.getChain()), range.getFirst(), range.getCount(), batches_});
-    left_ += range.getCount();
-  }
-  batch_ = kj::min(batch_ * 2, kBatchMax);
-  co_return Errno::OK;
-}
-
-Task<Outcome<BlockId>> BlockIdCache::nextOn(ChainId chain,
-                                            kj::Function<std::vector<ChainId>()> upcoming) {
-  kj::Own<FifoLock::Hold> alone;
-  for (forgetOldSession(); forCopies_[chain].empty(); forgetOldSession()) {
-    if (alone.get() == nullptr) {
-      awaitedChains_.insert(chain);
-      alone = co_await fetchingForCopies_.alone();
-      continue;
-    }
-    auto err = co_await fetchOn(chain, upcoming());
-    if (err != Errno::OK) co_return err;
-  }
-  auto& ids = forCopies_[chain];
-  auto block = ids.front();
-  ids.erase(ids.begin());
-  co_return block;
-}
-
-Task<Errno> BlockIdCache::fetchOn(ChainId chain, std::vector<ChainId> upcoming) {
-  upcoming.insert(upcoming.begin(), awaitedChains_.begin(), awaitedChains_.end());
-  awaitedChains_.clear();
-  std::set<ChainId> chains{chain};
-  for (auto other : upcoming) {
-    if (chains.size() < kBatchMax && forCopies_[other].size() <= kIdsPerChain / 2)
-      chains.insert(other);
-  }
-  auto era = session_.era();
-  auto ask = [chains](schema::Session::Client& session) {
-    auto request = session.allotRequest();
-    auto list = request.initOnChains(static_cast<uint32_t>(chains.size()));
-    uint32_t i = 0;
-    for (auto one : chains) list.set(i++, static_cast<uint32_t>(one.value));
-    request.setBlocks(list.size() * kIdsPerChain);
-    return request;
-  };
-  auto answer = co_await session_.ask<schema::Session::AllotResults>(kj::mv(ask));
-  if (answer.getErr() != Errno::OK) co_return answer.getErr();
-  if (era != session_.era()) co_return Errno::IO;
-  for (auto range : answer.getRanges()) {
-    ChainId on(range.getChain());
-    if (chains.erase(on) == 0) continue;
-    for (uint32_t i = 0; i < std::min(range.getCount(), kIdsPerChain); ++i)
-      forCopies_[on].emplace_back(on, range.getFirst() + i);
-  }
-  co_return forCopies_[chain].empty() ? Errno::NOT_SUP : Errno::OK;
+  return count;
 }
 
 }  // namespace dfs

@@ -74,7 +74,7 @@ void DirectoryLeases::Question::take(schema::Attr::Reader attr, uint64_t sequenc
   if (leases_.fileLeases_.isInUse(ino)) return;
   leases_.noteGrant(attr);
   if (attr.getKind() == schema::Kind::FILE) return leases_.put(ino, sequence, in);
-  leases_.adopt(ino, sequence, InodeId(attr.getQuota()));
+  leases_.adopt(attr, sequence);
 }
 
 void DirectoryLeases::Question::answered(schema::Session::ApplyResults::Reader answer) {
@@ -95,9 +95,11 @@ void DirectoryLeases::Question::answered(InodeId directory,
   if (auto* one = leases_.find(directory)) one->hasAskedForLeases = true;
 }
 
-void DirectoryLeases::adopt(InodeId directory, uint64_t sequence, InodeId quota) {
-  put(directory, sequence, InodeId());
-  all_[directory].quota = quota;
+void DirectoryLeases::adopt(schema::Attr::Reader directory, uint64_t sequence) {
+  InodeId ino(directory.getIno());
+  put(ino, sequence, InodeId());
+  all_[ino].quota = InodeId(directory.getQuota());
+  all_[ino].policy = fromWire(directory.getPolicy());
 }
 
 void DirectoryLeases::adoptIdleFile(InodeId file, uint64_t sequence) {

@@ -56,7 +56,7 @@ class DirectoryLeases {
     const uint64_t era_;
   };
 
-  void adopt(InodeId directory, uint64_t sequence, InodeId quota);  // a new one
+  void adopt(schema::Attr::Reader directory, uint64_t sequence);  // a new one
   void adoptIdleFile(InodeId file, uint64_t sequence);
   bool holdsIdleFile(InodeId ino);
   void releaseIdleFiles(InodeId from, InodeId to);  // with numbers in that range, in one call
@@ -80,6 +80,7 @@ class DirectoryLeases {
   // Fetches the listing or the default ACL of its directory. Null if neither would let the command be answered here.
 
   InodeId quotaOf(InodeId directory) { return all_.at(directory).quota; }  // REQUIRES: it is held
+  StoragePolicy policyOf(InodeId directory) { return all_.at(directory).policy; }  // likewise
   const Acl* defaultAcl(InodeId directory);            // null: not known; empty: it has none
   void inheritAcl(InodeId directory, InodeId parent);  // REQUIRES: both are held
   void forgetAcl(InodeId directory);  // before this mount changes it; nobody else can
@@ -108,6 +109,7 @@ class DirectoryLeases {
     InodeId in;  // a file's directory, with which it goes back
     // Of a directory:
     InodeId quota;  // the nearest
+    StoragePolicy policy;
     std::vector<InodeId> files;
     uint64_t listedTo = 0;  // the cookie up to which it was asked what is there
     bool listed = false;    // to the end

@@ -32,10 +32,11 @@ Task<capnp::Response<schema::Session::RowsResults>> MetadataClient::rows(InodeId
   });
 }
 
-Task<Outcome<FsStat>> MetadataClient::statfs(InodeId ino, bool afterQueued) {
+Task<Outcome<FsStat>> MetadataClient::statfs(InodeId ino, bool afterQueued, StoragePolicy policy) {
   using Results = schema::Session::StatfsResults;
-  auto make = [ino](schema::Session::Client& session) {
+  auto make = [ino, policy](schema::Session::Client& session) {
     auto request = session.statfsRequest();
+    if (!policy.isDefault()) toWire(policy, request.initPolicy());
     request.setIno(ino.value);
     return request;
   };
@@ -43,9 +44,10 @@ Task<Outcome<FsStat>> MetadataClient::statfs(InodeId ino, bool afterQueued) {
   auto answer = co_await kj::mv(asked);
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
   auto stat = answer.getStat();
-  co_return FsStat{stat.getBytes(),      stat.getBytesFree(),      stat.getInodes(),
-                   stat.getInodesFree(), stat.getBlockBytes(),     stat.getNameBytesMax(),
-                   stat.getBytesPast(),  InodeId(stat.getQuota()), stat.getBytesInQuota()};
+  co_return FsStat{stat.getBytes(),           stat.getBytesFree(),      stat.getInodes(),
+                   stat.getInodesFree(),      stat.getBlockBytes(),     stat.getNameBytesMax(),
+                   stat.getBytesPast(),       InodeId(stat.getQuota()), stat.getBytesInQuota(),
+                   fromWire(stat.getPolicy())};
 }
 
 Attr MetadataClient::attrOf(schema::Attr::Reader attr) {

@@ -21,7 +21,9 @@ class MetadataClient {
   // Always an RPC; caches the reply. Another mount that writes the file flushes it, unless a report is taken (G15).
   Task<capnp::Response<schema::Session::RowsResults>> rows(InodeId ino, uint64_t first,
                                                            uint32_t count);
-  Task<Outcome<FsStat>> statfs(InodeId ino = {}, bool afterQueued = true);
+  Task<Outcome<FsStat>> statfs(InodeId ino = {}, bool afterQueued = true,
+                               StoragePolicy policy = {});
+  // Without an inode: of the whole cluster, as far as that policy can use it.
 
   Attr attrOf(schema::Attr::Reader attr);
   // Every attribute record on its way to the kernel passes here: it advances the clock, and may end the kernel's timeouts (V5).

@@ -211,7 +211,7 @@ void Mutations::takeGrant(schema::Session::ApplyResults::Reader answer, bool isW
   if (grant.getLease() != schema::Lease::EXCLUSIVE) return;
   InodeId ino(answer.getAttr().getIno());
   if (answer.getAttr().getKind() == schema::Kind::DIRECTORY) {
-    leases_.adopt(ino, grant.getSequence(), InodeId(answer.getAttr().getQuota()));
+    leases_.adopt(answer.getAttr(), grant.getSequence());
     acknowledge(ino, grant.getSequence(), true);
   } else if (!isWanted) {
     // Whoever asked has gone: nobody would ever acknowledge the grant, or give it back.

@@ -66,6 +66,9 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
   if (oplog_.isNew(prediction.replaced)) return nullptr;  // a replay would create it again
   if (command.hasPrecondition() && !surelyHolds(command.getPrecondition(), prediction))
     return nullptr;
+  if (what.isRename() && leases_.policyOf(InodeId(what.getRename().getFromParent())) !=
+                             leases_.policyOf(InodeId(what.getRename().getToParent())))
+    return nullptr;  // J5
   auto charged = charge(what.asReader());
   if (charged == nullptr) return nullptr;
   ++answers_;
@@ -98,8 +101,9 @@ void WriteBehind::assignInode(LoggedCommand& logged,
   auto create = logged.command->getRoot<schema::Command>().getDo().getCreate();
   create.setIno(next_.ino.value);
   logged.made = next_.ino;
-  auto quota = leases_.quotaOf(InodeId(create.getParent()));
-  answer.getAttr().setQuota(quota.value);
+  answer.getAttr().setQuota(leases_.quotaOf(InodeId(create.getParent())).value);
+  if (auto policy = leases_.policyOf(InodeId(create.getParent())); !policy.isDefault())
+    toWire(policy, answer.getAttr().initPolicy());
   if (create.getKind() == schema::Kind::FILE) {
     logged.grant = next_.grant;
     auto grant = answer.initGrant();
@@ -108,7 +112,7 @@ void WriteBehind::assignInode(LoggedCommand& logged,
     grant.setView(session_.view().version);
   } else if (create.getKind() == schema::Kind::DIRECTORY) {
     logged.grant = next_.grant;
-    leases_.adopt(next_.ino, next_.grant, quota);
+    leases_.adopt(answer.getAttr(), next_.grant);
     if (answer.getAttr().getXattrs()) leases_.inheritAcl(next_.ino, InodeId(create.getParent()));
   }
   ++next_.ino.value;

@@ -1,6 +1,7 @@
 #include "fuse-client/ops/recovered_copy_writer.h"
 
 #include "common/posix/xattr.h"
+#include "fuse-client/write/zero_units.h"
 
 namespace dfs {
 namespace {
@@ -124,12 +125,7 @@ Task<Errno> RecoveredCopyWriter::writeSparse(FileHandle to, uint64_t offset,
   auto part = [&data](UnitRun run) {
     return data.slice(run.span().offset, std::min<size_t>(run.span().end(), data.size()));
   };
-  UnitSet filled;
-  for (uint32_t unit = 0; unit < unitsUpTo(data.size()); ++unit) {
-    auto bytes = part({unit, unit + 1});
-    filled[unit] = std::any_of(bytes.begin(), bytes.end(), [](auto byte) { return byte != 0; });
-  }
-  auto runs = runsOf(filled);
+  auto runs = runsOf(nonZeroUnits(data));
   for (auto run : runs) {
     auto err = co_await write(to, offset + run.span().offset, kj::heapArray(part(run)), WriteHow());
     if (err != Errno::OK) co_return err;

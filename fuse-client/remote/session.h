@@ -23,6 +23,7 @@
 #include "fuse-client/remote/predecessors.h"
 #include "fuse-client/remote/request_window.h"
 #include "fuse-client/remote/session_listener.h"
+#include "fuse-client/remote/view_pools.h"
 #include "fuse-client/vfs/load_throttle.h"
 #include "fuse-client/vfs/lockout.h"
 #include "fuse-client/vfs/state_transfer.h"
@@ -101,6 +102,7 @@ class Session {
 
   // --- the view
   const View& view() const { return view_; }
+  ViewPools& pools() { return pools_; }
   uint64_t sessionView() const { return sessionView_; }  // the first that knows this session
   kj::Promise<void> viewAtLeast(uint64_t version);
   kj::Promise<void> viewAfter(uint64_t version) { return viewAtLeast(version + 1); }
@@ -203,6 +205,7 @@ class Session {
   uint64_t renewalsAnswered_ = 0;
 
   View view_;
+  ViewPools pools_{view_};
   uint64_t sessionView_ = 0;
   LoadMeter load_{env_.clock.bootMs()};
   LoadThrottle throttle_{env_.clock.timer()};

@@ -25,13 +25,16 @@ bool StoreRoom::hasHeadroom(ChainId id) {
   return true;
 }
 
-bool StoreRoom::hasHeadroomAnywhere() {
-  bool any = false;
-  for (auto& [node, until] : headroomUntilMs_) {
-    if (until == 0) return false;
-    any = any || until > clock_.bootMs();
-  }
-  return any;
+bool StoreRoom::hasHeadroomAnywhere(StoragePolicy policy) {
+  return session_.pools().anyOf(policy, [this](const ViewPools::Pool& pool) {
+    bool any = false;
+    for (auto& [node, until] : headroomUntilMs_) {
+      if ((any && until != 0) || !pool.stores.contains(node)) continue;
+      if (until == 0) return false;
+      any = until > clock_.bootMs();
+    }
+    return any;
+  });
 }
 
 }  // namespace dfs

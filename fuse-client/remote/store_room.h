@@ -17,9 +17,10 @@ class StoreRoom {
   void noteFull(ChainId id);
 
   bool hasHeadroom(ChainId id);
-  bool hasHeadroomAnywhere();
-  // All members of the chain, or some daemons and none that denied it, have said in the last kHeadroomValidMs
-  // that they have plenty of room: a write need not be expected to fail.
+  bool hasHeadroomAnywhere(StoragePolicy policy);
+  // All members of the chain, or in one of the policy's pools some stores and none that denied it,
+  // have said in the last kHeadroomValidMs that they have plenty of room: a write need not be
+  // expected to fail.
 
  private:
   Clock& clock_;

@@ -28,7 +28,8 @@ bool StoreWriter::sharesUnits() const {
   return supports(session_.view().format, Feature::SHARED_UNITS);
 }
 
-Task<Outcome<Written>> StoreWriter::write(BlockUpdate update) {
+Task<Outcome<Written>> StoreWriter::write(BlockUpdate update,
+                                          std::optional<StoragePolicy> newUnder) {
   auto block = update.block;
   auto era = session_.era();
   while (era == numberingEra_ && !window_.isOpen()) co_await window_.opens();
@@ -52,6 +53,8 @@ Task<Outcome<Written>> StoreWriter::write(BlockUpdate update) {
     auto chain = session_.view().chain(block.chain());
     auto head = chain == nullptr ? kj::Maybe<NodeId>(nullptr) : chain->head();
     if (head == nullptr) {
+      if (newUnder && session_.pools().isAvoidable(block.chain(), *newUnder))
+        co_return Errno::AGAIN;
       co_await session_.viewAfter(viewSeen);
       continue;
     }

@@ -120,6 +120,7 @@ struct FsStat {
   uint64_t bytesPast = 0;  // at most so much of what is used gives way when room is needed
   InodeId quota = {};      // the nearest directory whose quota went into these figures
   uint64_t bytesInQuota = 0;  // what the quotas leave once deleted files are closed
+  StoragePolicy policy = {};  // whose pools these figures describe
 };
 
 struct LockBlocker {
@@ -322,7 +323,7 @@ class Vfs {
   virtual void nameTimeoutGiven(int32_t) {}
   // By the answer to that thread.
   virtual kj::Promise<Outcome<FsStat>> statfs(InodeId ino = {}) = 0;
-  // Within the quotas that apply to `ino`; without one, of the whole cluster.
+  // Within the quotas and the storage policy that apply to `ino`; without one, of the whole cluster.
 
   // --- extended attributes, lists of access rights (ACLs) among them
   enum class Replace { EITHER, CREATE, REPLACE };

@@ -84,7 +84,8 @@ Task<Errno> Allocator::mayFit(InodeId ino, uint64_t bytes) {
   auto stat = co_await metadata_.statfs(ino);
   if (!stat.ok()) co_return stat.err();
   if (stat->quota && bytes > stat->bytesInQuota) co_return Errno::QUOTA;
-  if (stat->quota) co_return co_await mayFit(InodeId(), bytes);
+  if (stat->quota) stat = co_await metadata_.statfs(InodeId(), true, stat->policy);
+  if (!stat.ok()) co_return stat.err();
   bool heard = stat->bytes != 0;  // of any store since the name server's start
   co_return heard&& bytes > stat->bytesFree + stat->bytesPast ? Errno::NO_SPACE : Errno::OK;
 }

@@ -1,12 +1,9 @@
 #include "fuse-client/write/block_writer.h"
 
-#include "common/base/sparse.h"
-#include "common/cluster/moment.h"
+#include "fuse-client/write/block_search.h"
 
 namespace dfs {
 namespace {
-
-constexpr uint32_t kRefusalsMax = 4;  // by full chains, until a write is told
 
 class SpaceWait {
   // Whether a write that has met full disks tries again.
@@ -35,24 +32,26 @@ class SpaceWait {
   bool retried_ = false;
 };
 
-uint32_t nextLostByte(kj::ArrayPtr<const kj::byte> lost, uint32_t from, uint32_t end) {
-  for (auto unit = from / kUnitBytes; unit / 8 < lost.size(); ++unit) {
-    if ((lost[unit / 8] >> unit % 8 & 1) != 0) return kj::min(unit * kUnitBytes, end);
-  }
-  return end;
-}
-
-std::vector<ChainId> chainsOfSharedRows(const BlockMap& map, uint64_t index) {
+std::vector<ChainId> chainsOfSharedRows(const LeasedFile& leased, uint64_t index,
+                                        const ViewPools& pools) {
   // From that row on, and then from the start.
   constexpr size_t kRowsMax = 1024;
-  const auto& rows = map.rows();
+  const auto& rows = leased.map().rows();
   std::vector<ChainId> chains;
   auto row = rows.lower_bound(index);
   for (auto left = std::min(rows.size(), kRowsMax); left > 0; --left, ++row) {
     if (row == rows.end()) row = rows.begin();
-    if (row->second.shared) chains.push_back(row->second.block.chain());
+    auto block = row->second.block;
+    if (row->second.shared && !pools.isMisplaced(block, leased.policy()))
+      chains.push_back(block.chain());
   }
   return chains;
+}
+
+bool isSmallFile(File& file, uint64_t end) {
+  // With a change that ends there, and with the writes that are under way.
+  auto size = std::max(file.map().size(), end);
+  return size <= kSmallFileBytes && file.io().endBefore(size, PendingIo::kNoEnd) <= kSmallFileBytes;
 }
 
 }  // namespace
@@ -64,6 +63,8 @@ struct BlockWriter::Updating {
   const Old old;
   const WritePlan plan = leased.map().plan(index, change.end());
   const bool keeps = plan.old.end > 0 && old == Old::KEPT && !change.overwrites(plan.old.end);
+  bool isSmall = false;              // a new block is the first of a small file (J3)
+  std::vector<Written> copied = {};  // the writes that have brought the old bytes to a new block
 
   // Not after a loss that has brought the block before it back.
   bool stands() const { return leased.valid() && leased.map().blockOf(index) == plan.old.block; }
@@ -80,7 +81,8 @@ BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, Ker
       metadata_(metadata),
       blockIds_(blockIds),
       credits_(credits),
-      files_(files) {}
+      files_(files),
+      copier_(session, storage) {}
 
 Task<Outcome<uint32_t>> BlockWriter::write(LeasedFile& leased, uint64_t offset,
                                            kj::ArrayPtr<const kj::byte> bytes, uint64_t hurries) {
@@ -127,6 +129,11 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockU
                                       Old old, bool waitsForSpace) {
   if (change.allocate.bytes != 0 && !storage_.writer().sharesUnits()) co_return Errno::NOT_SUP;
   if (change.end() == 0 && leased.map().endOf(index) == 0) co_return Errno::OK;
+  if (leased.file().contents().isProvisional() &&
+      !isSmallFile(leased.file(), index * leased.map().blockBytes() + change.end())) {
+    auto err = co_await leased.wait(moveFirstBlock(leased, index == 0));
+    if (err != Errno::OK) co_return err;
+  }
   Updating updating{leased, index, kj::mv(change), old};
   for (SpaceWait spaceWait;;) {
     // The block's own chain is tried first: a move needs the room twice.
@@ -136,7 +143,8 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockU
       err = co_await send(updating, updating.plan.block, clearFrom);
       if (err == Errno::NO_BLOCK && updating.keeps) co_return Errno::IO;
       if (err != Errno::NO_BLOCK && err != Errno::NO_SPACE) co_return err;
-    } else if (updating.keeps && storage_.writer().sharesUnits()) {
+    } else if (updating.keeps && storage_.writer().sharesUnits() &&
+               !session_.pools().isMisplaced(updating.plan.old.block, leased.policy())) {
       err = co_await updateOnBase(updating);
       if (err != Errno::NOT_SUP && err != Errno::NO_SPACE) co_return err;
     }
@@ -146,7 +154,7 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockU
     if (err != Errno::NO_SPACE || !waitsForSpace) co_return err;
     // This write is all that keeps such a file's own space from being freed.
     if (leased.file().unlinked() && !leased.file().isOpen()) co_return err;
-    auto expected = co_await expectedSpace();
+    auto expected = co_await expectedSpace(leased.policy());
     auto pauseMs = spaceWait.pauseMs(expected);
     if (pauseMs == nullptr) co_return err;
     co_await env_.clock.timer().afterDelay(KJ_ASSERT_NONNULL(pauseMs) * kj::MILLISECONDS);
@@ -155,8 +163,9 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockU
 
 Task<Errno> BlockWriter::updateOnBase(Updating& updating) {
   auto old = updating.plan.old;
-  auto upcoming = [&]() { return chainsOfSharedRows(updating.leased.map(), updating.index); };
-  auto block = co_await blockIds_.nextOn(old.block.chain(), upcoming);
+  auto& leased = updating.leased;
+  auto upcoming = [&]() { return chainsOfSharedRows(leased, updating.index, session_.pools()); };
+  auto block = co_await blockIds_.supply({leased.policy()}).nextOn(old.block.chain(), upcoming);
   if (!block.ok()) co_return Errno::NOT_SUP;
   auto err = co_await send(updating, *block, old.end, old.block);
   if (err != Errno::NOT_SUP && err != Errno::NO_BLOCK) co_return err;
@@ -168,28 +177,59 @@ Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> 
   auto& leased = updating.leased;
   auto old = updating.plan.old;
   bool extends = updating.keeps && updating.change.end() > old.end;
-  for (uint32_t refusals = notOn == nullptr ? 0 : 1; refusals < kRefusalsMax; ++refusals) {
-    bool isSmall =
-        updating.index == 0 && std::max(old.end, updating.change.end()) <= kSmallWriteBytes;
-    kj::Promise<Outcome<BlockIdCache::Fresh>> next =
-        isSmall && notOn == nullptr ? blockIds_.nextForSmallFile() : blockIds_.next(notOn);
-    auto place = co_await kj::mv(next);
+  updating.isSmall = updating.index == 0 && session_.pools().separatesSmallFiles(leased.policy()) &&
+                     isSmallFile(leased.file(), updating.change.end());
+  bool joinsRun =
+      updating.index == 0 && std::max(old.end, updating.change.end()) <= kSmallWriteBytes;
+  BlockSearch search(session_, blockIds_, {leased.policy(), updating.isSmall}, joinsRun, notOn);
+  for (;;) {
+    auto place = co_await search.next();
     if (!updating.stands()) co_return Errno::IO;
-    if (!place.ok()) co_return place.err();
-    auto err = Errno::OK;
-    if (updating.keeps) err = co_await leased.wait(copyOld(leased, old, place->block));
+    auto err = place.err();
+    updating.copied.clear();
     if (err == Errno::OK && updating.keeps)
-      err = co_await leased.wait(copyPreallocation(leased, old, place->block));
+      err = co_await leased.wait(
+          copier_.copy(leased, old, place->block, BlockCopier::Holes::LARGE, updating.copied));
     auto clearFrom = extends ? old.end : leased.map().blockBytes();
     if (err == Errno::OK) err = co_await send(updating, place->block, clearFrom);
-    bool refused = err == Errno::NO_BLOCK || err == Errno::NOT_SUP;
-    if (refused || (err == Errno::NO_SPACE && updating.keeps)) blockIds_.discard({place->block});
-    if (err != Errno::NO_SPACE) co_return err == Errno::NO_BLOCK ? Errno::IO : err;
-    // That chain is full; others may not be.
-    blockIds_.refused(place->batch);
-    notOn = place->block.chain();
+    bool mayExist = err == Errno::NO_BLOCK || err == Errno::NOT_SUP || err == Errno::AGAIN ||
+                    (err == Errno::NO_SPACE && updating.keeps);
+    if (place.ok() && mayExist) blockIds_.discard({place->block});
+    if (!search.goesOn(place, err)) co_return err == Errno::NO_BLOCK ? Errno::IO : err;
   }
-  co_return Errno::NO_SPACE;
+}
+
+Task<void> BlockWriter::moveFirstBlock(LeasedFile& leased, bool isLocked) {
+  kj::Own<FifoLock::Hold> lock;
+  if (!isLocked) {
+    // No deadlock: whoever has this lock takes no other.
+    auto got = co_await leased.lockBlock(0);
+    if (!got.ok()) co_return;
+    lock = kj::mv(*got);
+  }
+  auto& supply = blockIds_.supply({leased.policy()});
+  if (!leased.file().contents().isProvisional()) co_return;
+  auto place = co_await leased.wait(supply.next(nullptr));
+  if (!leased.valid() || !leased.file().contents().isProvisional()) co_return;
+  if (!place.ok() || session_.pools().classOf(place->block.chain()) == StorageClass::SSD) {
+    leased.setProvisional({});
+    co_return;
+  }
+  auto old = leased.map().rows().at(0);
+  auto holes = old.holes.empty() ? BlockCopier::Holes::NONE : BlockCopier::Holes::ALL;
+  std::vector<Written> copied;
+  auto err = co_await leased.wait(copier_.copy(leased, old, place->block, holes, copied));
+  if (!leased.valid()) co_return;
+  const auto* chain = session_.view().chain(old.block.chain());
+  if (err == Errno::OK && !copied.empty() && chain != nullptr &&
+      leased.map().blockOf(0) == old.block) {
+    leased.moveFirstBlock(place->block, chain->epoch);
+    for (auto& one : copied) leased.addUnsynced(kj::mv(one), 0);
+    co_return;
+  }
+  leased.setProvisional({});
+  if (err == Errno::NO_SPACE) supply.refused(place->batch);
+  blockIds_.discard({place->block});
 }
 
 Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearFrom, BlockId base) {
@@ -206,11 +246,21 @@ Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearF
   update.sync = file.expectsSync() && !file.contents().hasUnsyncedOutside(block.chain()) &&
                 !queued_.hasWaiting({file.ino(), index});
   auto before = file.contents().storeWrites();
-  auto written = co_await storage_.writer().write(kj::mv(update));
+  std::optional<StoragePolicy> newUnder;
+  if (block != updating.plan.block && !update.hasBase()) newUnder = leased.policy();
+  auto written = co_await storage_.writer().write(kj::mv(update), newUnder);
   if (!updating.stands()) co_return Errno::IO;
   if (!written.ok()) co_return written.err();
   if (block != updating.plan.block) leased.replaceBlock(index, updating.plan.block);
   leased.blockWritten(index, block, updating.change);
+  if (newUnder) {
+    if (updating.isSmall && session_.pools().classOf(block.chain()) == StorageClass::SSD)
+      leased.setProvisional(block);
+    // Only now, so that no commit waits for the chain of a block that was given up.
+    for (auto& one : updating.copied) {
+      if (!written->synced || one.stamp != written->stamp) leased.addUnsynced(kj::mv(one), 0);
+    }
+  }
   leased.addUnsynced(kj::mv(*written), before);
   co_return Errno::OK;
 }
@@ -221,11 +271,16 @@ bool BlockWriter::roomFor(File& file, uint64_t offset, uint64_t bytes) {
   for (auto index = offset / blockBytes; index <= (offset + bytes - 1) / blockBytes; ++index) {
     auto row = file.map().rows().find(index);
     bool room = row == file.map().rows().end() || row->second.shared
-                    ? storage_.room().hasHeadroomAnywhere()
+                    ? storage_.room().hasHeadroomAnywhere(file.contents().policy())
                     : storage_.room().hasHeadroom(row->second.block.chain());
     if (!room) return false;
   }
   return true;
+}
+
+bool BlockWriter::awaitsSize(File& file, uint64_t end) {
+  return end <= kSmallFileBytes && file.map().rows().empty() &&
+         session_.pools().separatesSmallFiles(file.contents().policy());
 }
 
 Task<Outcome<QuotaCharge>> BlockWriter::charge(LeasedFile& leased, uint64_t offset, uint64_t bytes,
@@ -241,80 +296,23 @@ Task<Outcome<QuotaCharge>> BlockWriter::charge(LeasedFile& leased, uint64_t offs
   co_return co_await credits_.chargeBytes(quota, growth);
 }
 
-Task<Errno> BlockWriter::copyOld(LeasedFile& leased, FileRow old, BlockId to) {
-  // Holes stay holes. Lost bytes are left out, so they are lost in the copy too (B5).
-  auto view = leased.file().lease().view();
-  kj::Array<kj::byte> filled, lost;
-  if (old.end > kCopiedHoleBytesMin) {
-    auto map = co_await storage_.reader().filled(old.block, old.end, view);
-    if (map.ok()) filled = kj::mv(*map);
-  }
-  for (uint32_t at = 0, lostEnd = 0; at < old.end;) {
-    auto limit = nextLostByte(lost, at, old.end);
-    if (limit == at) {
-      lostEnd = at += kUnitBytes;
-      continue;
-    }
-    auto piece = nextDataExtent(filled, at, limit, kCopiedHoleBytesMin);
-    auto data = co_await storage_.reader().read(old.block, piece.offset, piece.bytes, view);
-    if (!leased.valid()) co_return Errno::IO;
-    if (data.err() == Errno::IO && lost.size() == 0) {
-      auto map = co_await storage_.reader().lostUnits(old.block, view);
-      if (!map.ok() || map->size() == 0) co_return Errno::IO;
-      lost = kj::mv(*map);
-      continue;
-    }
-    // After a restore it may be on a store that comes late (H6).
-    bool mayReturn =
-        leapOf(old.block.sequence(), kSequenceBits) < leapOf(session_.view().version, kVersionBits);
-    if (data.err() == Errno::NO_BLOCK && !mayReturn) break;
-    if (!data.ok()) co_return data.err();
-    if (data->size() == 0) break;
-    auto copy = BlockUpdate::write(piece.offset, *data);
-    copy.block = to;
-    copy.clearFrom = leased.map().blockBytes();
-    copy.validEnd = lostEnd;
-    auto written = co_await leased.wait(storage_.writer().write(kj::mv(copy)));
-    if (!written.ok()) co_return written.err();
-    leased.addUnsynced(kj::mv(*written), 0);
-    if (data->size() != piece.bytes) break;
-    at = piece.offset + piece.bytes;
-  }
-  co_return Errno::OK;
-}
-
-Task<Errno> BlockWriter::copyPreallocation(LeasedFile& leased, FileRow old, BlockId to) {
-  if (old.shared || !storage_.writer().sharesUnits()) co_return Errno::OK;
-  // Lost units count as filled, so they stay lost (B5).
-  auto filled = co_await leased.wait(
-      storage_.reader().filled(old.block, old.end, leased.file().lease().view()));
-  if (!filled.ok()) co_return Errno::OK;
-  auto runs = runsOf(unitsCoveredBy({0, old.end}) & ~old.holes.units() & ~fromBitmap(*filled));
-  for (auto run : runs) {
-    BlockUpdate update{.block = to,
-                       .clearFrom = leased.map().blockBytes(),
-                       .allocate = run.span(),
-                       .validEnd = old.end};
-    auto written = co_await leased.wait(storage_.writer().write(kj::mv(update)));
-    if (!written.ok()) co_return written.err() == Errno::NO_SPACE ? Errno::NO_SPACE : Errno::OK;
-    leased.addUnsynced(kj::mv(*written), 0);
-  }
-  co_return Errno::OK;
-}
-
-Task<uint64_t> BlockWriter::expectedSpace() {
+Task<uint64_t> BlockWriter::expectedSpace(StoragePolicy policy) {
   // Removals may be queued, but the queue may also wait for this write.
   co_await oplog_.caughtUp().exclusiveJoin(
       env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS));
   // Blocks pass from this mount to the name server, so counting in that order misses none.
-  uint64_t bytes = blockIds_.blocksDiscarding() * kBlockBytes;
+  uint64_t bytes = blockIds_.blocksDiscarding(policy) * kBlockBytes;
   for (auto file : files_.all()) {
     // Removed before the name server has heard of its blocks.
-    if (file->held() && !file->lease().busy() && !file->isOpen() &&
-        !kernel_.inodes().inUse(file->ino()))
-      bytes += file->map().dirty().size() * file->map().blockBytes();
+    if (!file->held() || file->lease().busy() || file->isOpen() ||
+        kernel_.inodes().inUse(file->ino()))
+      continue;
+    for (auto index : file->map().dirty()) {
+      if (session_.pools().sharesStores(file->map().blockOf(index).chain(), policy))
+        bytes += file->map().blockBytes();
+    }
   }
-  auto stat = co_await metadata_.statfs(InodeId(), false);
+  auto stat = co_await metadata_.statfs(InodeId(), false, policy);
   co_return bytes + (stat.ok() ? stat->bytesPast : 0);
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // Writes bytes into a file's blocks and keeps its block list in step: allocates blocks, copies shared ones (G7), moves off full chains
-// (R6), and waits for space that is about to be freed (P4).
+// (R6), takes a growing file off the SSDs (J3), and waits for space that is about to be freed (P4).
 //
 // Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their references and bytes outlive them. IO: the session has ended.
 
@@ -13,6 +13,7 @@
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/remote/session.h"
 #include "fuse-client/remote/storage_client.h"
+#include "fuse-client/write/block_copier.h"
 #include "fuse-client/write/queued_writes.h"
 
 namespace dfs {
@@ -35,6 +36,8 @@ class BlockWriter {
   // The row grows to change.end(), which with CLEARED must reach the row's end.
   // NOT_SUP: the row is unchanged, and plain writes must do the work.
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);
+  bool awaitsSize(File& file, uint64_t end);
+  // The place of a write that ends there depends on whether more follows (J3), so it is best deferred.
   Task<Outcome<QuotaCharge>> charge(LeasedFile& leased, uint64_t offset, uint64_t bytes,
                                     bool mayOverdraw = false);
   // For what a write of that range would allocate. QUOTA.
@@ -48,10 +51,9 @@ class BlockWriter {
   Task<Errno> updateOnBase(Updating& updating);  // a new block that shares the old one's units (B7)
   Task<Errno> updateElsewhere(Updating& updating, kj::Maybe<ChainId> notOn);
   Task<Errno> send(Updating& updating, BlockId block, uint32_t clearFrom, BlockId base = {});
-  Task<Errno> copyOld(LeasedFile& leased, FileRow old, BlockId to);
-  // The block of a row into a new one.
-  Task<Errno> copyPreallocation(LeasedFile& leased, FileRow old, BlockId to);  // after that (R9)
-  Task<uint64_t> expectedSpace();
+  Task<void> moveFirstBlock(LeasedFile& leased, bool isLocked);
+  // Tries once to copy a provisional block to where large ones go. isLocked: the caller has its lock.
+  Task<uint64_t> expectedSpace(StoragePolicy policy);
   // On full disks: at most so many bytes are about to be freed, of history and of what was just removed or truncated.
 
   Env& env_;
@@ -63,6 +65,7 @@ class BlockWriter {
   BlockIdCache& blockIds_;
   QuotaCredits& credits_;
   FileTable& files_;
+  BlockCopier copier_;
   QueuedWrites queued_;
 };
 

@@ -1,8 +1,8 @@
 #pragma once
-// copy_file_range: whole blocks by reference (G7), the rest through this client.
+// copy_file_range: whole blocks by reference (G7), the rest through this client. So go the blocks
+// that the target's policy does not accept (J5).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: it never waits for one lease while it uses the other (G9): two mounts that copy crosswise would wait for each other for ever.
 
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/reader.h"
@@ -42,16 +42,22 @@ class RangeCopier {
  private:
   using Which = PendingIo::Which;
 
-  struct BothLeases {
-    kj::Own<LeasedFile> from, to;  // one and the same file: `to` alone
+  struct Cloned {
+    uint64_t bytes = 0;
+    uint64_t refusedBytes = 0;  // otherwise: so many at the start lie in other pools
   };
-  Task<Outcome<BothLeases>> exclusiveBoth(kj::Own<File> from, kj::Own<File> to);
-  Task<Outcome<uint64_t>> copyBytes(Copy& copy, uint64_t bytes);
-  Task<Outcome<uint64_t>> cloneBlocks(kj::Own<File> from, uint64_t fromOffset, kj::Own<File> to,
-                                      uint64_t toOffset, uint64_t bytes, Requester requester);
-  Task<Outcome<uint64_t>> cloneLocked(LeasedFile::CloneSource from, uint64_t fromOffset,
-                                      LeasedFile& to, uint64_t toOffset, uint64_t bytes,
-                                      const Requester& requester);
+  enum class Zeros { WRITTEN, SKIPPED };  // where they lie past the end of the target
+
+  Task<Outcome<uint64_t>> copyBytes(Copy& copy, uint64_t bytes, Zeros zeros);
+  kj::Promise<Outcome<uint32_t>> write(Copy& copy, uint64_t offset, kj::Array<kj::byte> data);
+  Task<Outcome<uint32_t>> writeSparse(Copy& copy, uint64_t offset, kj::Array<kj::byte> data,
+                                      bool isLast);
+  Task<Outcome<Cloned>> cloneBlocks(kj::Own<File> from, uint64_t fromOffset, kj::Own<File> to,
+                                    uint64_t toOffset, uint64_t bytes, Requester requester);
+  Task<Outcome<Cloned>> cloneLocked(LeasedFile::CloneSource from, uint64_t fromOffset,
+                                    LeasedFile& to, uint64_t toOffset, uint64_t bytes,
+                                    const Requester& requester);
+  bool isRefused(const LeasedFile::CloneSource& from, uint64_t index, const LeasedFile& to);
 
   Session& session_;
   FileLeases& leases_;
@@ -59,6 +65,7 @@ class RangeCopier {
   Privileges& privileges_;
   Writer& writer_;
   kj::TaskSet& tasks_;
+  std::pair<InodeId, StoragePolicy> refused_;  // the last source that the name server refused
 };
 
 }  // namespace dfs

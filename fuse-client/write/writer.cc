@@ -232,7 +232,8 @@ Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Exte
   if (how.durable) syncFollows.emplace(file);
 
   bool deferred = reply.given() && !file.lease().recalled() && session_.delays() &&
-                  writing.asked <= kSmallWriteBytes;
+                  (writing.asked <= kSmallWriteBytes ||
+                   blocks_.awaitsSize(file, extent.offset + writing.asked));
   auto hurries = deferred ? writing.hurries : WriteWindow::kHurried;
   auto done = co_await leased.wait(blocks_.write(leased, extent.offset, extent.bytes, hurries));
   writing.complete(leased, done.ok() ? *done : 0);

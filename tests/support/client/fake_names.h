@@ -22,6 +22,7 @@ inline void attrTo(uint64_t ino, const Inode& i, schema::Attr::Builder b) {
   for (auto& [index, row] : i.rows) allocated += row.end;
   b.setAllocated(allocated);
   b.setXattrs(!i.xattrs.empty());
+  if (!i.policy.isDefault()) toWire(i.policy, b.initPolicy());
 }
 
 class SessionServer final : public schema::Session::Server {
@@ -129,10 +130,19 @@ class SessionServer final : public schema::Session::Server {
   kj::Promise<void> releasing(ReleasingContext) override { return kj::READY_NOW; }
   kj::Promise<void> unpin(UnpinContext) override { return kj::READY_NOW; }
   kj::Promise<void> allot(AllotContext x) override {
-    std::vector<uint64_t> open;
+    auto p = x.getParams();
+    ++c_.allots;
+    c_.smallAllots += p.getSmall() ? 1 : 0;
+    auto policy = fromWire(p.getPolicy());
+    auto avoided = p.getSmall() ? StorageClass::HDD : StorageClass::SSD;
+    bool bySize = policy.storageClass == StorageClass::ANY && p.getOnChains().size() == 0;
+    std::vector<uint64_t> open, spill;
     for (auto& [id, chain] : c_.view.chains) {
-      if (c_.full.count(id.value) == 0) open.push_back(id.value);
+      if (c_.full.count(id.value) != 0 || !policy.accepts(chain.pool)) continue;
+      if (chain.servingCount() == 0 && c_.knowsOutages) continue;
+      (bySize && chain.pool.storageClass == avoided ? spill : open).push_back(id.value);
     }
+    if (open.empty() && c_.spills) open = spill;
     if (open.empty()) x.getResults().setErr(Errno::NO_SPACE);
     auto list = x.getResults().initRanges(open.size());
     for (uint32_t n = 0; n < open.size(); ++n) {
@@ -256,6 +266,7 @@ inline std::pair<Errno, uint64_t> SessionServer::perform(schema::Command::Reader
     c_.inodes[ino].kind = create.getKind();
     c_.inodes[ino].mode = create.getMode() & ~create.getUmask();
     c_.inodes[ino].blockBytes = c_.blockBytes;
+    c_.inodes[ino].policy = c_.inodes[create.getParent()].policy;
     return {Errno::OK, ino};
   }
   if (what.isPublish()) {
@@ -285,6 +296,8 @@ inline std::pair<Errno, uint64_t> SessionServer::perform(schema::Command::Reader
     auto clone = what.getClone();
     auto& from = c_.inodes[clone.getFrom()];
     auto& to = c_.inodes[clone.getTo()];
+    ++c_.clones;
+    if (c_.refusesClones) return {Errno::X_DEV, 0};
     if (from.holder != id_ || to.holder != id_) return {Errno::STALE, 0};
     auto map = mapOf(to);
     map.clone(mapOf(from), clone.getFromFirst(), clone.getCount(), clone.getToFirst(),
@@ -325,6 +338,10 @@ inline std::pair<Errno, uint64_t> SessionServer::perform(schema::Command::Reader
       i.xattrs[text(set.getName())] = text(set.getValue());
     }
     return {Errno::OK, set.getIno()};
+  }
+  if (what.isDeleteOrphans()) {
+    for (auto block : what.getDeleteOrphans()) c_.discarded.insert(BlockId(block));
+    return {Errno::OK, 0};
   }
   if (what.isRename()) {
     auto rename = what.getRename();

@@ -31,6 +31,7 @@ struct Inode {
   std::map<uint64_t, FileRow> rows;
   std::map<std::string, uint64_t> names;
   std::map<std::string, std::string> xattrs;
+  StoragePolicy policy;
   uint64_t holder = 0;  // session
   uint64_t sequence = 0;
 };
@@ -75,6 +76,13 @@ class Cluster {
   Signal writesGo;
   Signal changed;
   uint64_t applyMs = 0;  // from the arrival of a command until it is applied
+
+  bool knowsOutages = false;   // allot leaves out chains that do not serve
+  bool spills = true;          // allot takes the other class when one is full
+  bool refusesClones = false;  // with X_DEV
+  uint64_t allots = 0, smallAllots = 0, clones = 0;
+  std::set<BlockId> discarded;
+  std::set<ChainId> syncedChains;
 
   uint64_t creates = 0;
   uint64_t claimed = 0, rowsCalls = 0, published = 0, xattrCalls = 0;

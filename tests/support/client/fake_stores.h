@@ -93,6 +93,7 @@ class StoreServer final : public schema::StorageDaemon::Server {
   }
   kj::Promise<void> sync(SyncContext x) override {
     c_.onSync();
+    for (auto one : x.getParams().getChains()) c_.syncedChains.insert(ChainId(one.getChain()));
     auto& store = c_.stores[number_];
     store.synced = store.blocks;
     x.getResults().setSince(store.since);
