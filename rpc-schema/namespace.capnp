@@ -129,11 +129,10 @@ interface Session {
   readlink @5 (ino :UInt64, unconfirmed :Bool) -> (err :T.Errno, target :Data);
   rows @6 (ino :UInt64, first :UInt64, count :UInt32, unconfirmed :Bool, saved :Bool)
       -> (err :T.Errno, size :UInt64, rows :List(T.Row), dataVersion :T.DataVersion, view :UInt64,
-          keep :Keep, policy :T.StoragePolicy, blockBytes :UInt32, replicas :UInt8);
+          keep :Keep, policy :T.StoragePolicy, blockBytes :UInt32);
   # One answer holds all that a read without a lease needs (C9). Rows with first <= index <
   # first + count, at most kRowsPerAnswerMax. Recalls another session's `exclusive` first. keep.attr: size and rows.
-  # saved: nobody is recalled, and nothing may be kept. Only then the answer has the file's policy and blockBytes, and the number of
-  # replicas that the policy stands for. Older name servers ignore it.
+  # saved: nobody is recalled, and nothing may be kept. Only then the answer has the file's policy and blockBytes. Older name servers ignore it.
 
   apply @7 (command :C.Command, forgot :List(UInt64), granted :List(Claim), own :Bool, wantsParent :Bool)
       -> (err :T.Errno, outcome :C.Outcome, attr :T.Attr, parent :T.Attr, grant :Grant,
