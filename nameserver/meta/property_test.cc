@@ -1,6 +1,7 @@
 // Random commands against a simple model of what POSIX says of names, links and sizes, and of which
 // rows a file has. The check is clean all along; every second request is repeated.
 
+#include "nameserver/meta/policy_records.h"
 #include "tests/support/nameserver/test_world.h"
 
 #include <map>
@@ -18,6 +19,7 @@ struct Model {
     uint64_t size = 0;
     uint64_t parent = 0;
     std::map<std::string, uint64_t> entries;
+    std::optional<StoragePolicy> policy = {};
   };
   std::map<uint64_t, Node> nodes{{1, {true, 0, 1, {}}}};
   std::set<uint64_t> orphans;
@@ -52,6 +54,20 @@ struct Model {
     }
     return true;
   }
+  StoragePolicy policyOf(uint64_t directory) const {
+    for (; !nodes.at(directory).policy; directory = nodes.at(directory).parent) {
+      if (directory == 1) return {};
+    }
+    return *nodes.at(directory).policy;
+  }
+  bool hasNameUnder(uint64_t ino, StoragePolicy policy) const {
+    for (auto& [id, node] : nodes) {
+      for (auto& [name, child] : node.entries) {
+        if (child == ino && policyOf(id) == policy) return true;
+      }
+    }
+    return false;
+  }
   void dropped(uint64_t ino) {
     auto& node = nodes.at(ino);
     if (node.directory || links(ino) == 0) orphans.insert(ino);
@@ -71,9 +87,13 @@ struct Model {
     if (from != to && target != 0 && nodes.at(target).directory && below(from, target)) {
       return exchange ? Errno::INVAL : Errno::NOT_EMPTY;
     }
-    if (target == 0 || target == source || exchange) return Errno::OK;
+    if (target == source) return Errno::OK;
+    bool inherits = !nodes.at(source).policy || (exchange && !nodes.at(target).policy);
+    auto atBorder = inherits && policyOf(from) != policyOf(to) ? Errno::X_DEV : Errno::OK;
+    if (target == 0 || exchange) return atBorder;
     if (nodes.at(source).directory && !nodes.at(target).directory) return Errno::NOT_DIR;
     if (!nodes.at(source).directory && nodes.at(target).directory) return Errno::IS_DIR;
+    if (atBorder != Errno::OK) return atBorder;
     return nodes.at(target).entries.empty() ? Errno::OK : Errno::NOT_EMPTY;
   }
   void rename(uint64_t from, const std::string& a, uint64_t to, const std::string& b,
@@ -135,6 +155,7 @@ struct Walk {
     if (expected == Errno::OK && m.at(parent, n) != 0) expected = Errno::EXIST;
     if (expected == Errno::OK && m.nodes[ino].directory) expected = Errno::PERM;
     if (expected == Errno::OK && m.orphans.count(ino) != 0) expected = Errno::NO_ENT;
+    if (expected == Errno::OK && !m.hasNameUnder(ino, m.policyOf(parent))) expected = Errno::X_DEV;
     auto r = w.link(ino, parent, n);
     ASSERT_EQ(r.err, expected);
     if (r.err == Errno::OK) m.nodes[parent].entries[n] = ino;
@@ -202,6 +223,31 @@ struct Walk {
     ASSERT_EQ(w.reap(ino).err, Errno::OK);
     if (m.orphans.erase(ino) != 0) m.nodes.erase(ino);
   }
+  void setPolicy() {
+    auto ino = directory();
+    std::optional<StoragePolicy> policy;
+    if (below(4) != 0) policy = {static_cast<StorageClass>(below(2)), static_cast<uint8_t>(below(2))};
+    auto r = w.run([&](auto what) {
+      what.initSetPolicy().setDirectory(ino);
+      if (policy) toWire(*policy, what.getSetPolicy().initPolicy());
+    });
+    ASSERT_EQ(r.err, m.parentError(ino));
+    if (r.err == Errno::OK) m.nodes[ino].policy = policy;
+  }
+  void comparePolicies() {
+    auto store = w.q.store();
+    std::set<StoragePolicy> inUse;
+    for (auto& [ino, node] : m.nodes) {
+      if (m.parentError(ino) != Errno::OK) continue;
+      ASSERT_EQ(meta::policyOf(store, InodeId(ino)), m.policyOf(ino)) << ino;
+      ASSERT_EQ(meta::ownPolicy(store, InodeId(ino)), node.policy) << ino;
+      if (node.policy) inUse.insert(*node.policy);
+    }
+    // Deleted files keep theirs in use.
+    auto told = meta::policiesInUse(store);
+    ASSERT_TRUE(std::ranges::includes(told, inUse));
+    if (m.orphans.empty()) ASSERT_EQ(told.size(), inUse.size());
+  }
   void step() {
     switch (below(12)) {
       case 0:
@@ -266,6 +312,21 @@ TEST(Property, RandomCommandsDoWhatTheModelDoes) {
       run.step();
       run.w.acked = run.w.sequence - std::min<uint64_t>(run.w.sequence, run.below(50));
       if (i % 20 == 19) run.compare();
+      if (testing::Test::HasFatalFailure()) return;
+    }
+  }
+}
+
+TEST(Property, J5RandomCommandsAmidChangingPoliciesDoWhatTheModelDoes) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    SCOPED_TRACE(seed);
+    Walk run(seed);
+    ASSERT_EQ(run.w.run([](auto what) { what.setRaiseFormat(kNameStoreFormat); }).err, Errno::OK);
+    for (int i = 0; i < 400; ++i) {
+      run.below(10) == 0 ? run.setPolicy() : run.step();
+      run.w.acked = run.w.sequence;
+      if (i % 20 == 19) run.compare();
+      if (i % 20 == 19) run.comparePolicies();
       if (testing::Test::HasFatalFailure()) return;
     }
   }

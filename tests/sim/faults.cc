@@ -30,7 +30,7 @@ constexpr const char* kNames[] = {"kill-names", "power-names", "kill-store", "po
                                   "cut-client", "slow-disk",   "full-disk",  "lose-answers",
                                   "roll-back",  "lose-store",  "lose-disk",  "add-store",
                                   "drain",      "part-stores", "rot"};
-constexpr uint32_t kSimStoresMax = 5;
+constexpr uint32_t kSimStoresMax = 5, kSimStoresWithClassesMax = 7;
 constexpr uint64_t kSettledNs = 30'000'000'000;
 constexpr uint64_t kMovedOnNs = 4'000'000'000;  // until chains have gone on without a store
 
@@ -52,6 +52,11 @@ Faults::Faults(SimCluster& cluster, Workload& workload, Journal& journal, Target
   // A disk that fills was never so roomy that writes were answered early.
   on_[kFullDisk] = cluster_.shape().storeDiskBytes < kHeadroomBytes;
   if (cluster_.nameservers() > 1) chooseGroupFaults();
+}
+
+void Faults::expectSingleReplicas() {
+  hasSingleReplicas_ = true;
+  for (auto kind : {kRollBack, kLoseDisk, kRot}) on_[kind] = false;
 }
 
 std::string Faults::kinds() const {
@@ -195,7 +200,7 @@ bool Faults::lossPossible(uint32_t cutStore) {
     if (!cluster_.storeRuns(i)) return true;
     if (found != troubledNs_.end() && now < found->second + kSettledNs) return true;
   }
-  return cluster_.shape().replicas == 1;
+  return cluster_.shape().replicas == 1 || hasSingleReplicas_;
 }
 
 void Faults::killStore(bool power) {
@@ -416,7 +421,8 @@ void Faults::loseDisk() {
 }
 
 void Faults::addStore() {
-  if (cluster_.stores() < kSimStoresMax && away_.empty())
+  auto most = cluster_.shape().classes.empty() ? kSimStoresMax : kSimStoresWithClassesMax;
+  if (cluster_.stores() < most && away_.empty())
     journal_.note(cluster_.storeName(cluster_.addStore()) + " is added");
 }
 

@@ -16,6 +16,7 @@ class Faults {
   enum class Target { kEverything, kGroup };  // kGroup spares the stores
   Faults(SimCluster& cluster, Workload& workload, Journal& journal, Target target = Target::kEverything);
 
+  void expectSingleReplicas();  // no disk loses what it has synced, and any power cut may cost the rest
   void rage(uint64_t ms);  // faults come and go for so long
   void heal();             // everything runs, nothing is cut, full, slow or drained
   std::string kinds() const;
@@ -85,6 +86,7 @@ class Faults {
   uint64_t cutsToldNs_ =
       0;  // until then a cut that is over may still put a store out of its chains
   bool diskWentBack_ = false;
+  bool hasSingleReplicas_ = false;
   uint64_t namesJudgeNs_ = 0;  // from then on the name server takes silent stores for gone
   uint64_t movedOnNs_ = 0;     // by then chains have left a store that lost its memory
   std::multimap<uint64_t, Step> due_;

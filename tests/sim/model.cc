@@ -1,5 +1,7 @@
 #include "tests/sim/model.h"
 
+#include <algorithm>
+
 namespace dfs {
 
 Model::Model() : root_(std::make_shared<ModelNode>()) {
@@ -49,8 +51,11 @@ Errno Model::make(ModelRef parent, const std::string& name, schema::Kind kind, u
   return Errno::OK;
 }
 
-ModelRef Model::makeUnnamed(uint32_t mode) {
+ModelRef Model::makeUnnamed(const ModelRef& directory, uint32_t mode) {
   auto node = std::make_shared<ModelNode>();
+  node->origin = directory;
+  if (std::ranges::any_of(directoryNodes(), [](auto& one) { return one->policy.has_value(); }))
+    node->policy = policyOf(*directory);
   node->mode = mode;
   node->nlink = 0;
   node->unnamed = true;
@@ -59,8 +64,11 @@ ModelRef Model::makeUnnamed(uint32_t mode) {
 
 Errno Model::link(ModelRef node, ModelRef parent, const std::string& name) {
   if (find(parent, name)) return Errno::EXIST;
+  if (!mayBeNamedUnder(node, policyOf(*parent))) return Errno::X_DEV;
   ++node->nlink;
   node->unnamed = false;
+  node->policy.reset();
+  node->origin = nullptr;
   attach(parent, name, node);
   return Errno::OK;
 }
@@ -97,7 +105,9 @@ Errno Model::rename(ModelRef from, const std::string& fromName, ModelRef to,
     return exchange ? Errno::INVAL : Errno::NOT_EMPTY;
   }
   if (node == victim) return Errno::OK;
+  bool crosses = policyOf(*from) != policyOf(*to);
   if (exchange) {
+    if (crosses && !(node->policy && victim->policy)) return Errno::X_DEV;
     detach(*from, fromName);
     detach(*to, toName);
     attach(to, toName, node);
@@ -107,6 +117,9 @@ Errno Model::rename(ModelRef from, const std::string& fromName, ModelRef to,
   if (victim) {
     if (node->directory() && !victim->directory()) return Errno::NOT_DIR;
     if (!node->directory() && victim->directory()) return Errno::IS_DIR;
+  }
+  if (crosses && !node->policy) return Errno::X_DEV;
+  if (victim) {
     auto err = victim->directory() ? rmdir(to, toName) : unlink(to, toName);
     if (err != Errno::OK) return err;
   }
@@ -119,6 +132,35 @@ void Model::write(ModelNode& file, uint64_t offset, const std::string& data) {
   if (data.empty()) return;
   if (file.bytes.size() < offset + data.size()) file.bytes.resize(offset + data.size(), '\0');
   file.bytes.replace(offset, data.size(), data);
+}
+
+StoragePolicy Model::policyOf(const ModelNode& directory) {
+  for (const auto* at = &directory; at != nullptr; at = at->parent) {
+    if (at->policy) return *at->policy;
+  }
+  return {};
+}
+
+bool Model::isLinkUncertain(const ModelNode& file, const ModelNode& directory) {
+  return file.policy && file.origin->nlink == 0 && file.policy != policyOf(directory);
+}
+
+bool Model::mayBeNamedUnder(const ModelRef& node, StoragePolicy policy) const {
+  if (node->unnamed) return !node->policy || node->policy == policy || policyOf(*node->origin) == policy;
+  return std::ranges::any_of(directoryNodes(), [&](auto& directory) {
+    auto isIt = [&node](auto& entry) { return entry.second == node; };
+    return policyOf(*directory) == policy && std::ranges::any_of(directory->entries, isIt);
+  });
+}
+
+std::vector<ModelRef> Model::directoryNodes() const {
+  std::vector<ModelRef> nodes = {root_};
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    for (auto& [name, node] : nodes[i]->entries) {
+      if (node->directory()) nodes.push_back(node);
+    }
+  }
+  return nodes;
 }
 
 std::vector<std::vector<std::string>> Model::directories() const {

@@ -5,6 +5,7 @@
 // Thread: any. Owner: a workload.
 
 #include "common/base/outcome.h"
+#include "common/base/storage_policy.h"
 
 #include <map>
 #include <memory>
@@ -23,6 +24,8 @@ struct ModelNode {
   std::map<std::string, std::string> xattrs;
   std::map<std::string, std::shared_ptr<ModelNode>> entries;
   ModelNode* parent = nullptr;  // of a directory
+  std::optional<StoragePolicy> policy;  // a directory's own; an unnamed file's, if any directory had one
+  std::shared_ptr<ModelNode> origin;    // the directory in which an unnamed file was made
 
   bool directory() const { return kind == schema::Kind::DIRECTORY; }
   uint64_t size() const { return kind == schema::Kind::SYMLINK ? target.size() : bytes.size(); }
@@ -36,7 +39,7 @@ class Model {
 
   Errno make(ModelRef parent, const std::string& name, schema::Kind kind, uint32_t mode,
              const std::string& target);
-  static ModelRef makeUnnamed(uint32_t mode);
+  ModelRef makeUnnamed(const ModelRef& directory, uint32_t mode);
   Errno link(ModelRef node, ModelRef parent, const std::string& name);
   Errno unlink(ModelRef parent, const std::string& name);
   Errno rmdir(ModelRef parent, const std::string& name);
@@ -45,8 +48,13 @@ class Model {
   static void write(ModelNode& file, uint64_t offset, const std::string& data);
 
   std::vector<std::vector<std::string>> directories() const;  // their paths, the root's first
+  static StoragePolicy policyOf(const ModelNode& directory);
+  static bool isLinkUncertain(const ModelNode& file, const ModelNode& directory);
+  // It is unnamed, and the answer depends on whether its removed origin has been reaped.
 
  private:
+  bool mayBeNamedUnder(const ModelRef& node, StoragePolicy policy) const;
+  std::vector<ModelRef> directoryNodes() const;
   static bool within(ModelNode* inner, ModelNode* outer);
   static ModelRef find(const ModelRef& parent, const std::string& name);
   static void detach(ModelNode& parent, const std::string& name);

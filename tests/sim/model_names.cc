@@ -88,6 +88,7 @@ Task<void> ModelWorkload::linkUnnamed(uint32_t client) {
   auto h = unnamed[random_.below(unnamed.size())];
   auto path = directory();
   auto n = name();
+  if (Model::isLinkUncertain(*h.node, *nodeAt(path))) co_return;
   auto what =
       c.machine + " link ino " + std::to_string(h.ino.value) + " to " + text(path) + " " + n;
   now_ = what;
@@ -143,7 +144,7 @@ Task<void> ModelWorkload::createNew(SimClient* c, uint32_t client, InodeId paren
   if (random_.chance(30)) {
     now_ = what += " unnamed";
     n = "";
-    node = Model::makeUnnamed(0640);
+    node = model_.makeUnnamed(dir, 0640);
   }
   int flags = O_RDWR | (node ? O_TMPFILE : O_CREAT);
   auto made = co_await c->call(c->vfs->create(parent, n, 0640, flags, {}));

@@ -101,7 +101,9 @@ Task<void> ModelWorkload::step(uint32_t client) {
   if (!expect(now_, root, Errno::OK)) co_return;
   expectAttr(now_, *root, *model_.root());
   auto kind = random_.below(100);
-  if (kind < 2) {
+  if (admin_ != nullptr && random_.chance(3)) {
+    co_await changePolicy(client);
+  } else if (kind < 2) {
     co_await linkUnnamed(client);
   } else if (kind < 3) {
     // Enough to get a contended directory's lease back.
@@ -179,6 +181,7 @@ Task<void> ModelWorkload::compareAll(std::string when) {
   for (auto& path : model_.directories()) {
     auto client = static_cast<uint32_t>(random_.below(cluster_.clients()));
     co_await compareDirectory(client, path, when);
+    if (admin_ != nullptr) co_await comparePolicy(client, path);
     for (auto& [n, node] : nodeAt(path)->entries) {
       if (node->kind != schema::Kind::FILE) continue;
       client = static_cast<uint32_t>(random_.below(cluster_.clients()));
@@ -210,8 +213,8 @@ Task<void> ModelWorkload::compareAll(std::string when) {
   co_await compareTotals(&cluster_.client(0));
 }
 
-kj::Own<Workload> newModelWorkload(SimCluster& cluster, Journal& journal) {
-  return kj::heap<ModelWorkload>(cluster, journal);
+kj::Own<Workload> newModelWorkload(SimCluster& cluster, Journal& journal, PolicyAdmin* admin) {
+  return kj::heap<ModelWorkload>(cluster, journal, admin);
 }
 
 }  // namespace dfs

@@ -16,8 +16,8 @@ namespace dfs {
 
 class ModelWorkload final : public Workload {
  public:
-  ModelWorkload(SimCluster& cluster, Journal& journal)
-      : cluster_(cluster), journal_(journal), random_(cluster.world.random.next()) {}
+  ModelWorkload(SimCluster& cluster, Journal& journal, PolicyAdmin* admin)
+      : cluster_(cluster), journal_(journal), admin_(admin), random_(cluster.world.random.next()) {}
 
   void prepare() override {}
   kj::Promise<void> run() override { return loop(); }
@@ -113,6 +113,10 @@ class ModelWorkload final : public Workload {
   // --- model_xattrs.cc
   Task<void> onXattrs(SimClient* c, Open h, std::string what);
 
+  // --- model_policies.cc
+  Task<void> changePolicy(uint32_t client);
+  Task<void> comparePolicy(uint32_t client, std::vector<std::string> path);
+
   // --- model_snapshots.cc
   using Taken = std::pair<SnapshotInfo, std::string>;  // with the model's digest at that moment
   Task<void> onSnapshots(uint32_t client);
@@ -121,6 +125,7 @@ class ModelWorkload final : public Workload {
 
   SimCluster& cluster_;
   Journal& journal_;
+  PolicyAdmin* const admin_;  // null: no policies
   SimRandom random_;
   Model model_;
   std::deque<Open> handles_;

@@ -1,7 +1,8 @@
 // Threads on two mounts change and read one file through their kernels, and run arbitrarily late.
+// With classes, its policy changes and its blocks are converted meanwhile.
 
+#include "tests/sim/policy_admin.h"
 #include "tests/sim/run.h"
-#include "tests/sim/sim_cluster.h"
 
 #include <fcntl.h>
 
@@ -14,12 +15,19 @@ class PageRaces {
       : scenario_(static_cast<Scenario>(seed % 4)),
         waitScale_(std::array{1, 0, 10}[seed / 4 % 3]),
         failsOver_(nameservers != 0),
-        cluster_(seed, shape(seed, std::max(nameservers, 1U))) {}
+        cluster_(seed, shape(seed, std::max(nameservers, 1U))) {
+    if (hasClasses(seed)) admin_.emplace(cluster_, adminJournal_, seed);
+  }
 
   RunResult run() {
     cluster_.create();
+    if (admin_) {
+      admin_->manage(kRootInode);
+      admin_->start(failsOver_ ? 2'000 : 1 + pauseUsMax_ / 1000);
+    }
     bool ended = failsOver_ ? raceThroughFailovers() : cluster_.done(3'600'000, race());
     if (!ended) fail("a call hangs");
+    if (admin_) checkPolicies();
     result_.virtualMs = cluster_.world.time.nowNs() / 1'000'000;
     result_.about = kj::str("scenario ", static_cast<int>(scenario_), ", waits times ", waitScale_,
                             ", ", reads_, " reads, ",
@@ -46,6 +54,10 @@ class PageRaces {
   SimShape shape(uint64_t seed, uint32_t nameservers) const {
     SimShape shape{.stores = 1, .replicas = 1, .delaysNames = seed % 5 != 0};
     shape.nameservers = nameservers;
+    if (hasClasses(seed)) {
+      shape.stores = 2;
+      shape.classes = {StorageClass::SSD, StorageClass::HDD};
+    }
     shape.readAheadPieceBytes = kUnitBytes;
     shape.directIo = seed % 23 == 0;
     auto& waits = shape.kernelWaits;
@@ -53,6 +65,16 @@ class PageRaces {
                      &waits.evidenceMs})
       *ms *= waitScale_;
     return shape;
+  }
+
+  void checkPolicies() {
+    admin_->stop();
+    if (!cluster_.waitHealthy(120'000)) fail(cluster_.trouble().c_str());
+    if (result_.failures.empty() && !adminJournal_.failed()) admin_->finalCheck();
+    for (auto& line : adminJournal_.lines()) result_.lines.push_back(line);
+    for (auto& failure : adminJournal_.failures()) result_.failures.push_back(failure);
+    result_.policyChanges = admin_->changes();
+    result_.convertedBytes = admin_->convertedBytes();
   }
 
   void note(uint32_t mount, kj::StringPtr what) {
@@ -276,6 +298,8 @@ class PageRaces {
   SimRandom& random_ = cluster_.world.random;
   const uint64_t pauseUsMax_ = random_.chance(50) ? 40'000 : 400'000;
   const uint64_t closePercent_ = random_.below(3) * 50;
+  Journal adminJournal_{cluster_.world.time};
+  std::optional<PolicyAdmin> admin_;
   RunResult result_;
   InodeId ino_;
   int32_t tids_ = 0;

@@ -57,6 +57,8 @@ struct Both {
   Restrictions restrictions;
   uint64_t next = 1000;  // inode
   Time now{1'000'000, 0};
+  std::map<InodeId, StoragePolicy> policies;
+  uint32_t crossings = 0;
   uint32_t foreseen = 0, asked = 0, moves = 0, inheritances = 0, forbidden = 0;
 
   explicit Both(uint64_t seed) : random(seed) {
@@ -185,6 +187,29 @@ struct Both {
     return confinement.command(command.asReader()) == Errno::OK;
   }
 
+  void changePolicy() {
+    auto ino = directory();
+    capnp::MallocMessageBuilder message;
+    message.initRoot<schema::Command>().getDo().setRaiseFormat(kNameStoreFormat);
+    if (!queries.store().supports(Feature::STORAGE_CLASSES)) ASSERT_EQ(apply(message), Errno::OK);
+    auto command = message.initRoot<schema::Command>();
+    command.initCredentials().setCapabilities(~uint64_t(0));
+    auto set = command.getDo().initSetPolicy();
+    set.setDirectory(ino.value);
+    StoragePolicy policy{static_cast<StorageClass>(random.below(2)), 0};
+    if (random.chance(70)) toWire(policy, set.initPolicy());
+    bool isGiven = set.hasPolicy();
+    if (apply(message) != Errno::OK) return;  // it has been removed
+    policies.erase(ino);
+    if (isGiven) policies[ino] = policy;
+  }
+  StoragePolicy policyOf(InodeId ino) {
+    for (; !policies.contains(ino); ino = queries.getattr(ino)->parent) {
+      if (ino == kRootInode) return {};
+    }
+    return policies[ino];
+  }
+
   void one() {
     now.nsec += 1000;
     capnp::MallocMessageBuilder message;
@@ -199,6 +224,17 @@ struct Both {
       return;
     }
     if (what.isCreate()) what.getCreate().setIno(next++);
+    if (known != nullptr && what.isRename()) {
+      // The leases name both policies, and the mount leaves such a rename to the name server (J5).
+      auto r = what.getRename();
+      InodeId from(r.getFromParent());
+      if (policyOf(from) != policyOf(InodeId(r.getToParent()))) {
+        known = nullptr;
+        ++crossings;
+        if (!policies.contains(queries.lookup(from, r.getFromName())->ino))
+          ASSERT_EQ(apply(message), Errno::X_DEV);
+      }
+    }
     auto err = apply(message);
     auto touched = touchedBy(command.asReader().getDo(), [this](InodeId directory, capnp::Data::Reader name) {
       return cache.lookup(directory, std::string(reinterpret_cast<const char*>(name.begin()), name.size())).orDefault(InodeId());
@@ -245,6 +281,21 @@ TEST(Predictor, SaysWhatTheNameServerSays) {
   EXPECT_GT(foreseen, 1000u) << "the test shows little";
   EXPECT_GT(moves, 5u);
   EXPECT_GT(inheritances, 20u);
+}
+
+TEST(Predictor, J5SaysWhatTheNameServerSaysWithinAPolicy) {
+  uint32_t moves = 0, crossings = 0;
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    Both both(seed);
+    both.learn(kRootInode);
+    for (int i = 0; i < 500 && !testing::Test::HasFailure(); ++i)
+      i % 20 == 0 ? both.changePolicy() : both.one();
+    ASSERT_FALSE(testing::Test::HasFailure()) << "seed " << seed;
+    moves += both.moves;
+    crossings += both.crossings;
+  }
+  EXPECT_GT(moves, 2u) << "the test shows little";
+  EXPECT_GT(crossings, 2u);
 }
 
 TEST(Predictor, A22SaysWhatTheNameServerSaysToASquashedClient) {

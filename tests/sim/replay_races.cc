@@ -7,11 +7,13 @@
 //   3. Nothing is lost if they only look.
 //   4. After a crash with a prompt successor nothing is lost, their first look finds all of it, and
 //      client 0 keeps its lock.
+// With classes, the root's policy changes and all files are converted while its session has ended.
+// That counts as looking, and what it then writes again must meet the new policy.
 
 #include "common/cluster/enrollment.h"
 #include "tests/sim/crash_records.h"
+#include "tests/sim/policy_admin.h"
 #include "tests/sim/run.h"
-#include "tests/sim/workload.h"
 
 #include <fcntl.h>
 #include <nlohmann/json.hpp>
@@ -26,12 +28,16 @@ class ReplayRaces {
   ReplayRaces(uint64_t seed, uint32_t nameservers, bool isSquashed)
       : isSquashed_(isSquashed),
         cluster_(seed,
-                 {.stores = 1,
+                 {.stores = hasClasses(seed) ? 2U : 1U,
                   .clients = 3,
                   .replicas = 1,
                   .delaysNames = true,
                   .nameservers = nameservers,
-                  .security = isSquashed ? std::optional(SecurityMode::CLOSED) : std::nullopt}) {}
+                  .security = isSquashed ? std::optional(SecurityMode::CLOSED) : std::nullopt,
+                  .classes = hasClasses(seed) ? std::vector{StorageClass::SSD, StorageClass::HDD}
+                                              : std::vector<StorageClass>()}) {
+    if (hasClasses(seed)) admin_.emplace(cluster_, journal_, seed);
+  }
 
   RunResult run() {
     auto failure = kj::runCatchingExceptions([this]() {
@@ -84,7 +90,7 @@ class ReplayRaces {
 
   void prepare() {
     // With an older format the mount checks the preconditions itself, so only without a race.
-    bool isNewest = isSquashed_ || !onlyLook_ || random_.chance(50);
+    bool isNewest = isSquashed_ || admin_ || !onlyLook_ || random_.chance(50);
     cluster_.configureName = [=](uint32_t, NameServerOptions& to) { to.newestFormat = isNewest; };
     cluster_.create();
     if (isSquashed_) squashClient0();
@@ -246,7 +252,17 @@ class ReplayRaces {
     cutOff(true);
     for (auto directory : directories_) KJ_REQUIRE(get(other().getattr(directory)).ok());
     cluster_.pass(15'000);
+    if (admin_) changePolicyAndConvert();
     workOnSameNames(random_.below(4));
+  }
+
+  void changePolicyAndConvert() {
+    get<PolicyAdmin::Change>(admin_->changePolicy(vfs(1), kRootInode));
+    auto keeper = *get(vfs(1).create(kRootInode, "", 0600, O_RDWR | O_TMPFILE, {}));
+    for (auto file : admin_->oracle().files()) {
+      auto moved = get<Outcome<uint64_t>>(convertFile(vfs(1), file, keeper.opened.handle));
+      KJ_REQUIRE(moved.ok(), "a conversion fails", file, nameOf(moved.err()));
+    }
   }
 
   void restartLeader() {
@@ -398,6 +414,7 @@ class ReplayRaces {
     bool mayLose = interruption_ != CRASH && (!onlyLook_ || holdsLock_);
     if (isReported && !mayLose) journal_.fail("client 0 has lost work that nobody overtook");
     if (!isReported && !removedByOthers_) compare(mine_, disturbed_, "of client 0's work");
+    if (admin_) admin_->finalCheck();
     for (auto& end : cluster_.unexpectedEnds) journal_.fail(end);
   }
 
@@ -406,6 +423,7 @@ class ReplayRaces {
   SimCluster cluster_;
   SimRandom& random_ = cluster_.world.random;
   Journal journal_{cluster_.world.time};
+  std::optional<PolicyAdmin> admin_;
   const Interruption interruption_ = static_cast<Interruption>(random_.below(3));
   const bool onlyLook_ = random_.chance(25);
   const bool holdsLock_ = random_.chance(interruption_ == CRASH ? 70 : 15);

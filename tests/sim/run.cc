@@ -4,6 +4,7 @@
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/quotas.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/policy_admin.h"
 
 #include <nlohmann/json.hpp>
 
@@ -36,9 +37,25 @@ SimShape shapeOf(SimRandom& random, uint32_t nameservers) {
   return shape;
 }
 
+void mixClasses(SimRandom& random, SimShape& shape) {
+  // Mostly both classes suffice for the replica count; in the others only a policy can choose one.
+  shape.classes = {StorageClass::SSD, StorageClass::HDD};
+  if (random.chance(50)) std::swap(shape.classes[0], shape.classes[1]);
+  shape.stores = static_cast<uint32_t>(random.between(3, 6));
+  bool isHybrid = shape.stores >= 2U * shape.replicas - 1 && random.chance(50);
+  shape.storesPerHost = isHybrid ? 2 : 1;
+}
+
+std::string classesOf(const SimShape& shape, const PolicyAdmin* admin) {
+  if (admin == nullptr) return "";
+  return std::string(", classes") + (shape.storesPerHost > 1 ? " on hybrid hosts" : "") +
+         (admin->usesSingleReplicas() ? ", single replicas" : "");
+}
+
 void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faults,
-             const RunPlan& plan, RunResult& result) {
+             PolicyAdmin* admin, const RunPlan& plan, RunResult& result) {
   work.prepare();
+  if (admin != nullptr) admin->start(plan.target == Faults::Target::kEverything ? 3000 : 1000);
   bool ended = false;
   auto running =
       work.run()
@@ -59,6 +76,7 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
   auto stopIf = [&journal]() { return journal.failed(); };
   if (stopIf()) return;
   if (!cluster.waitHealthy(kHealMs)) return journal.fail("not healthy: " + cluster.trouble());
+  if (admin != nullptr) admin->stop();
   // Until clients avoid no store any more.
   cluster.pass(plan.target == Faults::Target::kEverything ? 17'000 : 1000);
   work.stop();
@@ -73,6 +91,8 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
   work.finalCheck();
   expectNoContradiction(cluster, journal);
   if (auto differs = cluster.divergence(); !differs.empty()) journal.fail(differs);
+  if (stopIf()) return;
+  if (admin != nullptr) admin->finalCheck();
   if (stopIf()) return;
   auto problems = cluster.fsck();
   if (!problems.empty() && faults.diskWentBack()) {
@@ -102,6 +122,7 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
   auto& shape = plan.shape;
   SimCluster cluster(seed, shape);
   Journal journal(cluster.world.time);
+  auto admin = hasClasses(seed) ? std::make_unique<PolicyAdmin>(cluster, journal, seed) : nullptr;
   kj::Own<Workload> work;
   auto failure = kj::runCatchingExceptions([&]() {
     cluster.create();
@@ -113,15 +134,16 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
       auto set = cluster.client(0).vfs->quotas().set(kRootInode, {1ULL << 36, 1U << 20}, {});
       KJ_REQUIRE(cluster.within(10'000, kj::mv(set)).orDefault(Errno::IO) == Errno::OK);
     }
-    work = plan.model ? newModelWorkload(cluster, journal) : newSharedWorkload(cluster, journal);
+    work = (plan.model ? newModelWorkload : newSharedWorkload)(cluster, journal, admin.get());
     Faults faults(cluster, *work, journal, plan.target);
+    if (admin && admin->usesSingleReplicas()) faults.expectSingleReplicas();
     result.about = std::string(plan.model ? "model" : "shared") + ", " + std::to_string(shape.nameservers) +
                    " name servers, " + std::to_string(shape.stores) +
                    " stores, " + std::to_string(shape.replicas) + " copies, " +
                    std::to_string(shape.clients) + " clients, blocks of " +
                    std::to_string(shape.blockBytes) + (shape.delaysNames ? ", names delayed" : "") +
-                   "; " + faults.kinds();
-    history(cluster, *work, journal, faults, plan, result);
+                   classesOf(shape, admin.get()) + "; " + faults.kinds();
+    history(cluster, *work, journal, faults, admin.get(), plan, result);
   });
   if (journal.failed()) {
     // How things stood then helps whoever looks for the reason.
@@ -135,6 +157,10 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
   result.lines = journal.lines();
   result.trace = journal.hash() ^ cluster.world.network.traceHash();
   result.virtualMs = cluster.world.time.nowNs() / 1'000'000;
+  if (admin) {
+    result.policyChanges = admin->changes();
+    result.convertedBytes = admin->convertedBytes();
+  }
   for (uint32_t i = 0; i < cluster.clients(); ++i) cluster.killClient(i);
   work = nullptr;
   return result;
@@ -148,6 +174,7 @@ RunResult runSeed(uint64_t seed, uint32_t nameservers) {
   RunPlan plan{shapeOf(random, nameservers)};
   plan.model = random.chance(50);
   plan.rageMs = random.between(20'000, 60'000);
+  if (hasClasses(seed)) mixClasses(random, plan.shape);
   return runPlan(seed, plan);
 }
 
@@ -162,6 +189,10 @@ RunResult runGroupSeed(uint64_t seed, uint32_t nameservers) {
   plan.model = random.chance(30);
   plan.rageMs = random.between(6000, 14'000);
   plan.target = Faults::Target::kGroup;
+  if (hasClasses(seed)) {
+    plan.shape.stores = 2;
+    plan.shape.classes = {StorageClass::SSD, StorageClass::HDD};
+  }
   return runPlan(seed, plan);
 }
 

@@ -15,7 +15,10 @@ struct RunResult {
   uint64_t trace = 0;              // of all deliveries, operations and answers
   uint64_t virtualMs = 0;
   uint64_t listedAhead = 0;  // amid the faults, by the clients that run at their end (M13)
+  uint64_t policyChanges = 0, convertedBytes = 0;
 };
+
+// In all kinds, the seeds for which hasClasses() holds have stores of both classes and changing policies.
 
 RunResult runSeed(uint64_t seed, uint32_t nameservers = 0);
 // 0: by the last digit of the seed: three for 1 and 4, five for 6, else one.

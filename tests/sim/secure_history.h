@@ -24,7 +24,9 @@ struct SecureHistory : History {
                 begun) {
     if (begun) pass(3'000);  // until the servers are listed
   }
-  SecureHistory(const SimShape& shape, uint64_t seed) : History(shape, true, seed) { pass(3'000); }
+  SecureHistory(const SimShape& shape, uint64_t seed, bool begun = true) : History(shape, begun, seed) {
+    if (begun) pass(3'000);
+  }
   ~SecureHistory() noexcept(false) { EXPECT_EQ(unexpectedEnds, std::vector<std::string>()); }
 
   struct Caller {

@@ -39,6 +39,7 @@ void SharedWorkload::clientLossBegins(uint32_t client) {
   ++losses_;
   ++lossesOf_[client];
   everLost_[client] = true;
+  excuseAreaFiles(client);
   weaken(client);
 }
 
@@ -135,6 +136,7 @@ Task<void> SharedWorkload::prepareNow() {
     KJ_REQUIRE(token.ok());
   }
   files_.assign(kFiles, std::vector<Piece>(kPieces));
+  if (admin_ != nullptr) co_await prepareAreas();
 }
 
 std::string SharedWorkload::fileName(uint32_t i) {
@@ -188,7 +190,9 @@ Task<void> SharedWorkload::one(uint32_t client, uint32_t id) {
   auto opened = co_await open(client);
   if (!opened) co_return;
   auto kind = random_.below(100);
-  if (kind < 30) {
+  if (admin_ != nullptr && random_.chance(15)) {
+    co_await writeAndMove(client, id);
+  } else if (kind < 30) {
     co_await writePiece(client, id);
   } else if (kind < 62) {
     auto file = static_cast<uint32_t>(random_.below(kFiles));
@@ -243,8 +247,8 @@ Task<void> SharedWorkload::checkAll(std::string when) {
   }
 }
 
-kj::Own<Workload> newSharedWorkload(SimCluster& cluster, Journal& journal) {
-  return kj::heap<SharedWorkload>(cluster, journal);
+kj::Own<Workload> newSharedWorkload(SimCluster& cluster, Journal& journal, PolicyAdmin* admin) {
+  return kj::heap<SharedWorkload>(cluster, journal, admin);
 }
 
 }  // namespace dfs

@@ -10,6 +10,8 @@
 //   What a client made and has not synced may be lost with it.
 //   Locks: byte ranges of a file; two who hold what conflicts never meet, but if one of them has been
 //   cut off since.
+//   Areas: directories whose policies change at any time. New files are written in one and renamed to
+//   another, which is X_DEV exactly if their policies differ, at some moment of the call.
 //
 // Thread: the simulator's. Owner: a run.
 // Invariants:
@@ -28,9 +30,10 @@ namespace dfs {
 
 class SharedWorkload final : public Workload {
  public:
-  SharedWorkload(SimCluster& cluster, Journal& journal)
+  SharedWorkload(SimCluster& cluster, Journal& journal, PolicyAdmin* admin)
       : cluster_(cluster),
         journal_(journal),
+        admin_(admin),
         random_(cluster.world.random.next()),
         lost_(cluster.clients(), 0),
         everLost_(cluster.clients(), false) {}
@@ -169,17 +172,32 @@ class SharedWorkload final : public Workload {
   };
   Task<void> lockSome(uint32_t client, uint32_t id, uint64_t heldMsMax);
 
+  // --- areas: shared_policies.cc ---
+  struct AreaFile {
+    InodeId ino;
+    size_t area;
+    std::string name;
+    uint32_t client;  // that made it
+  };
+  Task<void> prepareAreas();
+  Task<void> writeAndMove(uint32_t client, uint32_t id);
+  Task<void> moveAreaFile(uint32_t client, uint32_t id, AreaFile file, uint64_t losses);
+  void excuseAreaFiles(uint32_t client);
+
   // --- all of it ---
   Task<void> syncAll();
   Task<void> checkAll(std::string when);
 
   SimCluster& cluster_;
   Journal& journal_;
+  PolicyAdmin* const admin_;  // null: no policies
   SimRandom random_;
   std::vector<std::vector<Piece>> files_;
   std::vector<Record> records_;
   std::map<std::string, Entry> set_;
   std::map<uint32_t, Token> tokens_;
+  std::vector<InodeId> areas_;  // each lies in the one with half its index; the first is the root
+  std::vector<AreaFile> areaFiles_;
   std::map<uint32_t, Mount> mounts_;
   std::map<uint32_t, std::string> now_;
   std::vector<uint32_t> lost_;  // clients that may lose data now: how many times over

@@ -586,15 +586,18 @@ std::vector<PlacedBlock> SimCluster::blocksOf(InodeId file) {
   auto rows = queries.rows(file, 0, UINT32_MAX, UINT32_MAX);
   KJ_REQUIRE(rows.ok(), "no such file", file.value);
   std::vector<PlacedBlock> blocks;
-  for (auto& row : *rows) {
-    PlacedBlock placed{row.index, row.block, chains.at(row.block.chain()).pool, {}};
-    for (uint32_t i = 0; i < stores(); ++i) {
-      if (storeRuns(i) && store(i).hasStore() && store(i).store().find(row.block) != nullptr)
-        placed.stores.push_back(i);
-    }
-    blocks.push_back(kj::mv(placed));
-  }
+  for (auto& row : *rows)
+    blocks.push_back({row.index, row.block, chains.at(row.block.chain()).pool, storesWith(row.block)});
   return blocks;
+}
+
+std::vector<uint32_t> SimCluster::storesWith(BlockId block) {
+  std::vector<uint32_t> found;
+  for (uint32_t i = 0; i < stores(); ++i) {
+    if (storeRuns(i) && store(i).hasStore() && store(i).store().find(block) != nullptr)
+      found.push_back(i);
+  }
+  return found;
 }
 
 }  // namespace dfs

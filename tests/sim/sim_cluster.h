@@ -152,6 +152,7 @@ class SimCluster {
   std::vector<std::string> fsck();  // cluster_check.h
   std::vector<PlacedBlock> blocksOf(InodeId file);
   // Its committed blocks, from the leader's metadata and the stores; no time passes. REQUIRES: a leader.
+  std::vector<uint32_t> storesWith(BlockId block);  // of the running ones
 
   std::string divergence();
   // Compares each member's store with what any had at the same index when this was called before. Empty: they are equal.

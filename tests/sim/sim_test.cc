@@ -38,6 +38,20 @@ TEST(Simulator, SeedsListAhead) {
   }
 }
 
+TEST(Simulator, SeedsChangePoliciesAndConvertFiles) {
+  quietLog();
+  for (auto* run : {runSeed, runGroupSeed, runPageRaces}) {
+    uint64_t changes = 0, bytes = 0;
+    for (uint64_t seed = 11; seed <= 55 && (changes < 3 || bytes == 0); seed += 11) {
+      auto result = run(seed, 0);
+      changes += result.policyChanges;
+      bytes += result.convertedBytes;
+    }
+    EXPECT_GE(changes, 3U);
+    EXPECT_GT(bytes, 0U);
+  }
+}
+
 TEST(Simulator, AnAppendAtAStaleEndExposesNoPadding) {
   quietLog();
   for (auto& failure : runPageRaces(38, 0).failures) ADD_FAILURE() << failure;

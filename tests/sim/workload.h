@@ -32,6 +32,8 @@ class Journal {
 void expectNoContradiction(SimCluster& cluster, Journal& journal);
 // What clients answer ahead is what the name server says later.
 
+class PolicyAdmin;
+
 class Workload {
  public:
   virtual ~Workload() noexcept(false) {}
@@ -57,9 +59,10 @@ class Workload {
   virtual void fullDiskEnds() = 0;  // until then writes may be refused: NO_SPACE
 };
 
-kj::Own<Workload> newModelWorkload(SimCluster& cluster, Journal& journal);
+kj::Own<Workload> newModelWorkload(SimCluster& cluster, Journal& journal, PolicyAdmin* admin);
 // One operation at a time, each on any of the clients, against the model (model.h).
-kj::Own<Workload> newSharedWorkload(SimCluster& cluster, Journal& journal);
+kj::Own<Workload> newSharedWorkload(SimCluster& cluster, Journal& journal, PolicyAdmin* admin);
 // Many at once: registers, an append log, a directory as a set, tokens that are renamed.
+// Both work across policies if there is an administrator, which outlives them.
 
 }  // namespace dfs
