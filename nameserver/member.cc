@@ -22,7 +22,7 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
           newCluster(env, queries, replicator, clusterOptionsOf(options, replicator.takeover()))),
       sessions(env, queries, replicator, *cluster, replicator.takeover().lastRightMs,
                kj::mv(upgrade)),
-      blocks(env, kv, *cluster, sessions.tails(), sessions.holes()),
+      blocks(env, kv, *cluster, sessions.tails(), sessions.holes(), sessions.policyAudit()),
       backups(env, kv, *cluster, options.backups),
       admin(env, kv, queries, replicator, *cluster, sessions, blocks, backups,
             {options.id, group.facts}),

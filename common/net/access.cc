@@ -54,10 +54,11 @@ class MethodTable {
                   "offsite", "changeOffsite", "settings", "takeOver", "listTrees", "applyInOrder",
                   "appliedRequests", "historyUsage", "setDefaultQuota"});
     add<schema::Session>(members, {"loadLimits", "setLoadLimit"});
+    add<schema::Session>(members, {"nearestPolicy", "policies", "planPolicy", "setPolicy"});
     add<schema::Session>(clients, {"delegateLocks", "returnLocks"});
     add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks", "load"});
     add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "blockPaths", "settle"});
-    add<schema::Admin>(commands, {"giveUpDisk", "order", "discard", "dump", "backUp"});
+    add<schema::Admin>(commands, {"giveUpDisk", "order", "discard", "dump", "backUp", "purge"});
     add<schema::Admin>(servers, {"breakLocks"});  // it writes its own audit line
     add<schema::Admin::Dump>(servers, {"next"});
     add<schema::Group>(members, {"watch"});

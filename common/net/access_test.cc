@@ -39,6 +39,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings takeOver listTrees"},
     {Access::RESTRICTED, "Session", "applyInOrder appliedRequests historyUsage setDefaultQuota"},
     {Access::RESTRICTED, "Session", "loadLimits setLoadLimit"},
+    {Access::RESTRICTED, "Session", "nearestPolicy policies planPolicy setPolicy"},
     {Access::RESTRICTED, "Session",
      "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
      "unpin "
@@ -55,7 +56,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "Security", "invite revoke status prepare close rotate phrase token rename"},
     {Access::SERVER, "Admin",
      "check namedBlocks blockUses blockPaths settle giveUpDisk order discard dump backUp"},
-    {Access::SERVER, "Admin", "breakLocks"},
+    {Access::SERVER, "Admin", "breakLocks purge"},
     {Access::SERVER, "Dump", "next"},
     {Access::SERVER, "Group", "join remove lead finalize recover snapshot introduce reserve"},
     {Access::SERVER, "Snapshot", "next"},

@@ -143,6 +143,7 @@ CommandTraits traitsOf(schema::Command::Do::Reader what) {
     case Do::COLLECT_SNAPSHOTS:
     case Do::CHANGE_OFFSITE:
     case Do::SET_LOAD_LIMIT:
+    case Do::SET_POLICY:
       return {};
   }
   return {};

@@ -10,10 +10,11 @@
 namespace dfs {
 
 struct BlockScan {
-  BlockScan(Env& env, Kv& kv, Cluster& cluster, BlockVisitor& tails, BlockVisitor& holes)
+  BlockScan(Env& env, Kv& kv, Cluster& cluster, BlockVisitor& tails, BlockVisitor& holes,
+            BlockVisitor& policies)
       : damage(env, kv, cluster),
         orphans(env.clock, cluster),
-        scanner(env, kv, cluster, {&damage, &orphans, &tails, &holes}) {}
+        scanner(env, kv, cluster, {&damage, &orphans, &tails, &holes, &policies}) {}
 
   DamageAudit damage;
   OrphanFinder orphans;

@@ -39,7 +39,7 @@ struct Scanned : TestCluster {
     enroll(2);
     run(1000);
   }
-  void startScan() { scan = kj::heap<BlockScan>(process->env, kv, *cluster, seen, other); }
+  void startScan() { scan = kj::heap<BlockScan>(process->env, kv, *cluster, seen, other, third); }
   void put(BlockId block) {
     for (auto& [n, daemon] : daemons) daemon.blocks.insert(block.value);
   }
@@ -66,7 +66,7 @@ struct Scanned : TestCluster {
 
   TestKv kv;
   uint64_t files = 0;
-  Recorder seen, other;
+  Recorder seen, other, third;
   kj::Own<BlockScan> scan;
 };
 

@@ -127,6 +127,7 @@ Task<bool> BlockScanner::step(ChainId id) {
   if (!chain.cursor) {
     chain.current = {info->epoch, cluster_.isReclaimPaused() ? 0 : round_, rescans_, beganMs};
     chain.cursor = BlockUse{BlockId(id, 0)};
+    for (auto visitor : visitors_) visitor->begin(id);
   }
   auto replicas = servingReplicas(cluster_.view(), id);
   auto size = kPageUsesMax;

@@ -38,6 +38,7 @@ class BlockVisitor {
  public:
   virtual bool visitsInGracePeriod() const { return false; }  // S5
   virtual void request(ScanRequests& requests) {}             // is called twice a second
+  virtual void begin(ChainId chain) {}                        // before a pass reads anything
   virtual kj::Promise<void> visit(const ScanPage& page) = 0;
   // A pass has at least one page, and shows its pages in order; those of other chains may come
   // between. The page outlives the promise. If any visitor throws, all see that range again.

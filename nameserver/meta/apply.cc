@@ -13,6 +13,7 @@
 #include "nameserver/meta/holders.h"
 #include "nameserver/meta/load_limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/policy.h"
 #include "nameserver/meta/preconditions.h"
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/quota.h"
@@ -123,6 +124,8 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
       return applyOffsiteChange(c, what.getChangeOffsite());
     case Do::SET_LOAD_LIMIT:
       return setLoadLimit(c.store, dfs::fromWire(what.getSetLoadLimit()), c.now);
+    case Do::SET_POLICY:
+      return applySetPolicy(c, what.getSetPolicy());
   }
   KJ_FAIL_REQUIRE("the log holds a command that this version does not know",
                   (unsigned)what.which());

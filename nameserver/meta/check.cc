@@ -9,6 +9,7 @@
 #include "common/base/limits.h"
 #include "nameserver/meta/context.h"
 #include "nameserver/meta/past.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/usage.h"
@@ -40,13 +41,14 @@ enum class Phase : uint8_t {
   PAST_LINKS,
   EXPIRY,
   SNAPSHOTS,
+  POLICIES,
   TOTALS,
   DONE
 };
 constexpr Table kTableOfPhase[] = {
     Table::INODE, Table::LINK,      Table::DIRENT,  Table::ROW,         Table::BLOCK, Table::ORPHAN,
     Table::TRIM,  Table::XATTR,     Table::RECLAIM, Table::BLOCK_RANGE, Table::OWNED, Table::ANSWER,
-    Table::PAST,  Table::PAST_LINK, Table::EXPIRY,  Table::SNAPSHOT};
+    Table::PAST,  Table::PAST_LINK, Table::EXPIRY,  Table::SNAPSHOT,    Table::META};
 static_assert(std::size(kTableOfPhase) == static_cast<size_t>(Phase::TOTALS));
 
 struct State {
@@ -450,6 +452,12 @@ void Checker::record(Bytes k, Bytes value) {
       s_.snapshotBytes += checked.heldBytes;
       return;
     }
+    case Phase::POLICIES: {
+      auto checked = checkPolicyRecord(store_, k);
+      if (!checked.isValid) problem("the storage policy of inode ", keyNumber(k, 1), " is invalid");
+      s_.sum += checked.balance;
+      return;
+    }
     case Phase::TOTALS:
     case Phase::DONE:
       break;
@@ -464,6 +472,7 @@ void Checker::totals() {
     problem("the history does not match its counters");
   if (snapshotSums(store_).heldBytes != s_.snapshotBytes)
     problem("the snapshots do not match their counters");
+  if (s_.sum != 0) problem("the storage policies do not match their counters");
   auto c = store_.counts();
   if (c.inodes != s_.inodes) problem(s_.inodes, " inodes are there, ", c.inodes, " counted");
   if (c.orphans != s_.orphans) problem(s_.orphans, " orphans are there, ", c.orphans, " counted");
@@ -476,6 +485,10 @@ CheckStep Checker::run() {
   uint32_t left = kRecordsPerStep;
   while (s_.phase < Phase::TOTALS) {
     auto start = s_.after + std::string(s_.after.empty() ? 0 : 1, '\0');
+    if (start.empty() && s_.phase == Phase::POLICIES) {
+      start = textOf(key(MetaKey::POLICY));
+      s_.sum = 0;
+    }
     if (start.empty()) start.assign(1, '\0');
     auto cursor = store_.from(kTableOfPhase[static_cast<size_t>(s_.phase)], bytesOf(start));
     for (; cursor->valid() && left > 0; cursor->next(), --left) {

@@ -3,6 +3,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/policy.h"
 #include "nameserver/meta/quota.h"
 #include "nameserver/meta/snapshot_tree.h"
 
@@ -76,6 +77,12 @@ Errno applyClone(Context& c, schema::Clone::Reader r, Answer& out) {
   if (refusal != Errno::OK) return refusal;
   to.size = std::max(to.size, r.getSize());
   auto rows = clonedRows(c.store, source, to, r);
+  if (!r.getAnyPool() || !c.store.supports(Feature::STORAGE_CLASSES)) {
+    refusal = checkClonePolicy(c, to, rows);
+  } else if (!c.store.isUnnamed(to.ino)) {
+    refusal = Errno::INVAL;
+  }
+  if (refusal != Errno::OK) return refusal;
   auto replaced =
       rowsIn(c.store, to.ino, r.getToFirst(), r.getToFirst() + r.getCount(), kRowsPerTrim);
   Usage counted{to.nlink == 0 ? 0 : to.allocated};

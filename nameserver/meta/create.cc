@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/quota.h"
 #include "nameserver/meta/spare_inodes.h"
 #include "nameserver/meta/subtree.h"
@@ -86,8 +87,10 @@ Errno createUnnamed(Context& c, schema::Create::Reader r, const Inode& parent, A
   auto ino = checkInodeNumber(c, InodeId(r.getIno()));
   if (!ino.ok()) return ino.err();
   useInodeNumber(c.store, *ino);
-  noteOrphanQuota(c.store, addNew(c, r, *ino, parent), parent.ino);
+  auto file = addNew(c, r, *ino, parent);
+  noteOrphanQuota(c.store, file, parent.ino);
   c.store.addOrphan(*ino, true);
+  noteOrphanPolicy(c.store, file, parent.ino);
   noteHome(c.store, *ino, parent.ino);
   out.ino = *ino;
   out.count = 1;

@@ -3,6 +3,7 @@
 #include "common/base/limits.h"
 #include "common/cluster/versions.h"
 #include "nameserver/meta/enforced_rules.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/quota_records.h"
 #include "nameserver/meta/record_bytes.h"
 #include "nameserver/meta/snapshot_holds.h"
@@ -12,6 +13,7 @@ namespace {
 
 constexpr size_t kSavedSchedulesMax = 32;  // bounds the size of a record
 constexpr uint8_t kExtendedSettings = 2;   // the version with a default quota and an enforced rule
+constexpr uint8_t kSettingsWithPolicy = 3;
 
 struct SettingsSummary {
   uint32_t count = 0;
@@ -39,12 +41,13 @@ DirectorySettings currentSettings(Store& store, InodeId directory) {
                              defaultLimit(store, directory)};
   if (isEnforced(store, directory))
     settings.enforcedRule = store.read<KeepRecord>(Table::KEEP, key(directory.value));
+  settings.policy = ownPolicy(store, directory);
   return settings;
 }
 
 void dropOldestSettings(Store& store) {
   auto oldest = store.from(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, 1));
-  auto created = Reader(oldest->value(), kExtendedSettings).time();
+  auto created = Reader(oldest->value(), kSettingsWithPolicy).time();
   store.erase(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, keyNumber(oldest->key(), 1)));
   markSettingsUnknown(store, created);
 }
@@ -58,13 +61,15 @@ std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory) {
   if (KJ_ASSERT_NONNULL(store.cluster()).raisedFormat == firstFormatWith(Feature::SNAPSHOTS))
     return std::nullopt;
   KJ_IF_MAYBE(value, store.get(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.value))) {
-    Reader r(*value, kExtendedSettings);
+    Reader r(*value, kSettingsWithPolicy);
     r.time();
     DirectorySettings saved{{r.u64(), r.u64()}, {}, {}};
-    if ((*value)[0] == kExtendedSettings) {
+    if ((*value)[0] >= kExtendedSettings) {
       saved.eachLimit = {r.u64(), r.u64()};
       if (r.u8() != 0) saved.enforcedRule = KeepRecord{r.u32(), r.u32()};
     }
+    if ((*value)[0] == kSettingsWithPolicy)
+      saved.policy = StoragePolicy{static_cast<StorageClass>(r.u8()), r.u8()};
     while (!r.atEnd()) saved.schedules.push_back({directory, r.u32(), r.u32(), {r.u32()}});
     return saved;
   }
@@ -81,7 +86,8 @@ std::vector<InodeId> directoriesWithSettings(Store& store, InodeId after, size_t
     auto rules = store.keysAbove(Table::KEEP, after.value, 1);
     after = InodeId(std::min(
         {nextIn(Table::USAGE, UsageKey::QUOTA), nextIn(Table::USAGE, UsageKey::DEFAULT_QUOTA),
-         nextIn(Table::SNAPSHOT, SnapshotKey::SCHEDULE), rules.empty() ? UINT64_MAX : rules[0]}));
+         nextIn(Table::SNAPSHOT, SnapshotKey::SCHEDULE), nextIn(Table::META, MetaKey::POLICY),
+         rules.empty() ? UINT64_MAX : rules[0]}));
     if (after.value != UINT64_MAX) found.push_back(after);
   }
   return found;
@@ -94,7 +100,7 @@ bool isPaused(Store& store, const ScheduleRecord& schedule) {
 void saveSettings(Store& store, const Inode& directory) {
   if (!supportsHolds(store)) return;
   auto settings = currentSettings(store, directory.ino);
-  bool isExtended = !settings.eachLimit.isZero() || settings.enforcedRule;
+  bool isExtended = !settings.eachLimit.isZero() || settings.enforcedRule || settings.policy;
   if (settings.limit.isZero() && settings.schedules.empty() && !isExtended) return;
   if (settings.schedules.size() > kSavedSchedulesMax)
     return markSettingsUnknown(store, directory.btime);
@@ -103,12 +109,14 @@ void saveSettings(Store& store, const Inode& directory) {
   } else {
     dropOldestSettings(store);
   }
-  Writer w(isExtended ? kExtendedSettings : kVersion);
+  auto& policy = settings.policy;
+  Writer w(policy ? kSettingsWithPolicy : isExtended ? kExtendedSettings : kVersion);
   w.time(directory.btime).u64(settings.limit.bytes).u64(settings.limit.inodes);
   auto& rule = settings.enforcedRule;
   if (isExtended)
     w.u64(settings.eachLimit.bytes).u64(settings.eachLimit.inodes).u8(rule.has_value());
   if (rule) w.u32(rule->days).u32(rule->minAgeSec);
+  if (policy) w.u8(static_cast<uint8_t>(policy->storageClass)).u8(policy->replicas);
   for (auto& one : settings.schedules) w.u32(one.everySec).u32(one.keep).u32(one.owner.uid);
   store.put(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.ino.value), w.done());
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/policy.h"
 #include "nameserver/meta/quota.h"
 
 namespace dfs::meta {
@@ -17,7 +18,8 @@ Errno applyLink(Context& c, schema::Link::Reader r, Answer& out) {
     bool unnamed = inode->nlink == 0;
     if (unnamed && !c.store.isUnnamed(inode->ino)) return Errno::NO_ENT;
     if (inode->nlink >= kLinksMax) return Errno::MANY_LINKS;
-    refusal = mayLink(c, *inode, parent->ino);
+    refusal = checkLinkPolicy(c, *inode, parent->ino);
+    if (refusal == Errno::OK) refusal = mayLink(c, *inode, parent->ino);
     if (refusal != Errno::OK) return refusal;
     auto cookie = c.store.freeCookie(parent->ino, name);
     if (!cookie.ok()) return cookie.err();
@@ -30,6 +32,8 @@ Errno applyLink(Context& c, schema::Link::Reader r, Answer& out) {
     stampChange(*inode, c.now);
     c.store.putInode(*inode);
     beginName(c, parent->ino, *cookie, {inode->ino, inode->kind, textOf(name)});
+    // Only now: the leader compares it with that of the new name as this is written (J6).
+    if (unnamed) eraseOrphanPolicy(c.store, inode->ino);
     stampModify(*parent, c.now);
     c.store.putInode(*parent);
     out.ino = inode->ino;

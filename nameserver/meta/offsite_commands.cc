@@ -109,6 +109,7 @@ Errno applyOffsiteChange(Context& c, schema::OffsiteChange::Reader r) {
 
 Errno checkSeals(Context& c, schema::Command::Do::Reader what) {
   if (!hasMirrors(c.store)) return Errno::OK;
+  if (what.isPublish() && isRelocation(c.store, what.getPublish())) return Errno::OK;
   auto traits = traitsOf(what);
   for (auto ino : traits.changed()) {
     if (isSealedFor(c.store, ino, c.client)) return Errno::RO_FS;

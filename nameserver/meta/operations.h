@@ -29,6 +29,7 @@ Errno applyAccessed(Context& c, capnp::List<schema::Access>::Reader all);
 Errno applySetxattr(Context& c, schema::Setxattr::Reader r, Answer& out);
 // publish.cc
 Errno applyPublish(Context& c, schema::Publish::Reader r, Answer& out);
+bool isRelocation(Store& store, schema::Publish::Reader r);  // J7
 Errno applyCorrectHoles(Context& c, capnp::List<schema::HoleCorrection>::Reader all);
 HoleMap publishedHoles(Store& store, const Inode& file, schema::Publish::Reader publish,
                        schema::Row::Reader row);  // that this row of it would get

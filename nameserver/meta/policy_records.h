@@ -43,6 +43,7 @@ std::vector<StoragePolicy> policiesOfNames(Store& store, InodeId ino, PolicyCach
 // One for each of the first kNamesFollowedMax directories in which it has a name.
 InodeId nextDirectoryOf(Store& store, InodeId ino, InodeId after);  // of all these; 0: no further one
 
+PoolId poolOf(Store& store, ChainId chain);
 uint8_t replicasOf(Store& store, StoragePolicy policy);  // that it asks for now; never 0
 StoragePolicy strongestOf(Store& store, const std::vector<StoragePolicy>& policies);
 // The one with most replicas; then one that names their number; then SSDs, hard disks, auto. Of none: the default.

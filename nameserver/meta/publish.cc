@@ -51,6 +51,15 @@ Errno checkRows(Context& c, const Inode& file, uint64_t size,
   return Errno::OK;
 }
 
+bool keepsLayout(Store& store, const Inode& file, schema::Publish::Reader r) {
+  if (r.getSize() > file.size) return false;
+  for (auto row : r.getRows()) {
+    auto old = store.row(file.ino, row.getIndex()).orDefault({});
+    if (old.end != row.getEnd() || deadRow(store, file, row.getIndex(), old)) return false;
+  }
+  return true;
+}
+
 void putRows(Context& c, Inode& file, schema::Publish::Reader publish) {
   for (auto row : publish.getRows()) {
     RowRecord record{BlockId(row.getBlock()), row.getEnd(), false, file.cuts,
@@ -90,10 +99,14 @@ bool deadRow(Store& store, const Inode& file, uint64_t index, const RowRecord& r
   return false;
 }
 
+bool isRelocation(Store& store, schema::Publish::Reader r) {
+  return r.getRelocates() && store.supports(Feature::STORAGE_CLASSES);
+}
+
 HoleMap publishedHoles(Store& store, const Inode& file, schema::Publish::Reader publish,
                        schema::Row::Reader row) {
-  if (!publish.getTellsHoles()) {
-    // An older mount has reserved only for what lies past the old end.
+  if (!publish.getTellsHoles() || isRelocation(store, publish)) {
+    // An older mount has reserved only for what lies past the old end, and a relocation for nothing.
     auto old = store.row(file.ino, row.getIndex()).orDefault({});
     return deadRow(store, file, row.getIndex(), old) ? HoleMap() : old.holes.below(row.getEnd());
   }
@@ -124,10 +137,12 @@ Errno applyPublish(Context& c, schema::Publish::Reader r, Answer& out) {
     auto size = std::max(file->size, r.getSize());
     auto refusal = checkRows(c, *file, size, r.getRows());
     if (refusal != Errno::OK) return refusal;
+    bool relocates = isRelocation(c.store, r);
+    if (relocates && !keepsLayout(c.store, *file, r)) return Errno::INVAL;
 
     putRows(c, *file, r);
     file->size = size;
-    if (r.getSetMtime()) setWriteTimes(*file, written, c.now);
+    if (r.getSetMtime() && !relocates) setWriteTimes(*file, written, c.now);
     c.store.putInode(*file);
     out.ino = file->ino;
     return Errno::OK;

@@ -15,6 +15,7 @@
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/past.h"
 #include "nameserver/meta/permission_saving.h"
+#include "nameserver/meta/policy_records.h"
 
 #include <algorithm>
 
@@ -133,6 +134,7 @@ Errno applyReap(Context& c, schema::Reap::Reader r) {
     if (!c.store.isOrphan(ino)) continue;  // reaped before
     auto inode = KJ_ASSERT_NONNULL(c.store.inode(ino), "an orphan without an inode");
     c.store.eraseOrphan(ino);
+    eraseOrphanPolicy(c.store, ino);
     holderOf(c.store, ino) ? c.store.keepInode(kj::mv(inode)) : freeInode(c, inode);
   }
   return Errno::OK;

@@ -3,6 +3,7 @@
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/permission_saving.h"
+#include "nameserver/meta/policy.h"
 #include "nameserver/meta/quota.h"
 
 namespace dfs::meta {
@@ -60,6 +61,12 @@ Errno checkRights(Context& c, Ends& e, bool exchange) {
     return Errno::MANY_LINKS;
   }
   return Errno::OK;
+}
+
+Errno checkPolicies(Context& c, Ends& e, bool exchange) {
+  auto refusal = checkMovePolicy(c, e.source.ino, e.from().ino, e.to().ino);
+  if (refusal != Errno::OK || !exchange) return refusal;
+  return checkMovePolicy(c, KJ_ASSERT_NONNULL(e.target).ino, e.to().ino, e.from().ino);
 }
 
 Errno checkQuotas(Context& c, Ends& e, schema::Rename::Reader r) {
@@ -169,6 +176,7 @@ Errno applyRename(Context& c, schema::Rename::Reader r, Answer& out) {
     if (target->ino == e.source.ino) return Errno::OK;  // two names of one inode: nothing happens
   }
   refusal = checkRights(c, e, r.getExchange());
+  if (refusal == Errno::OK) refusal = checkPolicies(c, e, r.getExchange());
   if (refusal == Errno::OK) refusal = checkQuotas(c, e, r);
   if (refusal != Errno::OK) return refusal;
   auto whiteout = checkInodeNumber(c, InodeId());

@@ -5,6 +5,7 @@
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/permission_saving.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/quota.h"
 #include "nameserver/meta/snapshot_table.h"
 #include "nameserver/meta/subtree.h"
@@ -21,6 +22,7 @@ void dropName(Context& c, InodeId directory, Bytes name, Inode& victim, Answer& 
     savePermissionsAtRemoval(c.store, victim.ino, directory);
     noteHome(c.store, victim.ino, directory);
     noteOrphanQuota(c.store, victim, directory);
+    noteOrphanPolicy(c.store, victim, directory);
   }
   if (victim.directory()) {
     adoptSnapshots(c.store, victim.ino, directory, name);

@@ -109,6 +109,7 @@ class RestrictedSession final : public schema::Session::Server {
     InodeId ino(context.getParams().getIno());
     auto request = inner_.statfsRequest();
     if (confinement_().concerns(ino)) request.setIno(ino.value);
+    toWire(fromWire(context.getParams().getPolicy()), request.initPolicy());
     return pass(context, kj::mv(request));
   }
   kj::Promise<void> view(ViewContext context) override {
@@ -127,6 +128,8 @@ class RestrictedSession final : public schema::Session::Server {
     request.setBlocks(context.getParams().getBlocks());
     if (confinement_().mayWriteBehind()) request.setInodes(context.getParams().getInodes());
     request.setOnChains(context.getParams().getOnChains());
+    toWire(fromWire(context.getParams().getPolicy()), request.initPolicy());
+    request.setSmall(context.getParams().getSmall());
     return change(context, kj::mv(request), unlessReadOnly);
   }
 
@@ -201,6 +204,7 @@ class RestrictedSession final : public schema::Session::Server {
     request.setIno(ino.value);
     request.setFirst(context.getParams().getFirst());
     request.setCount(context.getParams().getCount());
+    request.setSaved(context.getParams().getSaved());
     return query(context, kj::mv(request), [ino](Confinement& c) { return c.read(ino); });
   }
   kj::Promise<void> getxattr(GetxattrContext context) override {
@@ -285,6 +289,7 @@ class RestrictedSession final : public schema::Session::Server {
     InodeId ino(context.getParams().getIno());
     auto request = inner_.acquireRequest();
     request.setIno(ino.value);
+    request.setRelocates(context.getParams().getRelocates());
     return change(context, kj::mv(request), [ino](Confinement& c) { return c.lease(ino); });
   }
   kj::Promise<void> lock(LockContext context) override {
@@ -461,6 +466,29 @@ class RestrictedSession final : public schema::Session::Server {
     return query(context, kj::mv(request),
                  [directory](Confinement& c) { return c.search(directory); });
   }
+
+  // --- storage policies ---
+
+  kj::Promise<void> nearestPolicy(NearestPolicyContext context) override {
+    InodeId directory(context.getParams().getDirectory());
+    auto request = inner_.nearestPolicyRequest();
+    request.setDirectory(directory.value);
+    return query(context, kj::mv(request),
+                 [directory](Confinement& c) { return c.see(directory); });
+  }
+  kj::Promise<void> policies(PoliciesContext context) override {
+    return listBelow(context, inner_.policiesRequest());
+  }
+  kj::Promise<void> planPolicy(PlanPolicyContext context) override {
+    auto set = context.getParams().getSet();
+    InodeId directory(set.getDirectory());
+    auto request = inner_.planPolicyRequest();
+    request.initSet().setDirectory(directory.value);
+    if (set.hasPolicy()) toWire(fromWire(set.getPolicy()), request.getSet().initPolicy());
+    return query(context, kj::mv(request),
+                 [directory](Confinement& c) { return c.see(directory); });
+  }
+  kj::Promise<void> setPolicy(SetPolicyContext context) override { return forbid(context); }
 
  private:
   template <typename Context, typename Request>

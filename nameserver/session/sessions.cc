@@ -38,6 +38,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
                    uint64_t predecessorMs, FormatUpgrade upgrade)
     : clock_(env.clock),
       replicator_(replicator),
+      cluster_(cluster),
       self_(kj::refcounted<WeakRef>()),
       audit_(clock_, queries),
       stamper_(clock_),
@@ -61,6 +62,8 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
                  oldData_, tasks_),
       offsite_(queries, stamper_, table_, barrier_, treeRequests_),
       limits_(clock_, queries, stamper_, table_, treeRequests_),
+      policyAudit_(clock_, queries, cluster),
+      policies_(queries, cluster, stamper_, barrier_, treeRequests_, policyAudit_),
       snapshotFence_(env, queries, cluster),
       restoredBlocks_(env, queries, cluster),
       holes_(env, queries, replicator, cluster, stamper_, table_, leases_, caches_.watches(),
@@ -102,6 +105,11 @@ Sessions::~Sessions() noexcept(false) {
 void Sessions::beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next) {
   tails_.beforeWrite(table, key, next);
   snapshotFence_.beforeWrite(table, key, next);
+  policyAudit_.beforeWrite(table, key, next);
+  // Removing a directory or reaping a file may end the use of a policy, which moves the view.
+  if (table == meta::Table::META && key.size() == sizeof(meta::Key<3>) &&
+      meta::keyNumber(key, 0) == static_cast<uint64_t>(meta::MetaKey::POLICY_COUNT))
+    tasks_.add(kj::evalLater([this]() { cluster_.viewMayHaveChanged(); }));
 }
 
 kj::Promise<void> Sessions::recallAllLeases() {
@@ -123,6 +131,7 @@ std::vector<HealthSentence> Sessions::health() {
   auto all = freeSpace_.health();
   snapshots_.addHealth(all);
   offsite_.addHealth(all);
+  policies_.addHealth(all);
   reports_.addHealth(all);
   return all;
 }
@@ -253,6 +262,10 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE_CONFIRMED(settings, Settings, offsite_)
   DFS_ROUTE_CONFIRMED(loadLimits, LoadLimits, limits_)
   DFS_ROUTE_CONFIRMED(setLoadLimit, SetLoadLimit, limits_)
+  DFS_ROUTE_CONFIRMED(nearestPolicy, NearestPolicy, policies_)
+  DFS_ROUTE_CONFIRMED(policies, Policies, policies_)
+  DFS_ROUTE_CONFIRMED(planPolicy, PlanPolicy, policies_)
+  DFS_ROUTE_CONFIRMED(setPolicy, SetPolicy, policies_)
 #undef DFS_ROUTE
 #undef DFS_ROUTE_CONFIRMED
 

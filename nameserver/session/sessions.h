@@ -12,6 +12,7 @@
 #include "nameserver/session/calls/history_service.h"
 #include "nameserver/session/calls/limit_service.h"
 #include "nameserver/session/calls/metadata_reads.h"
+#include "nameserver/session/calls/policy_service.h"
 #include "nameserver/session/calls/session_lifecycle.h"
 #include "nameserver/session/calls/storage_calls.h"
 #include "nameserver/session/commands/command_pipeline.h"
@@ -57,6 +58,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   }
   TailTrimmer& tails() { return tails_; }
   HoleAudit& holes() { return holes_; }
+  BlockVisitor& policyAudit() { return policyAudit_; }
 
   // --- for status and metrics
   struct Counters {
@@ -72,6 +74,8 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   const OldDataMeter& oldData() const { return oldData_; }
   QuotaSummary quotaSummary() { return quotas_.survey().summary(); }
   std::vector<QuotaReport> fullestQuotas() { return quotas_.survey().fullest(); }
+  PolicySummary policySummary() { return policies_.summary(); }
+  // The totals, and a bounded list with each policy's misplaced bytes. Cheap enough for each status.
   SnapshotSummary snapshotSummary() { return snapshots_.summary(); }
   OffsiteSummary offsiteSummary() { return offsite_.summary(); }
   std::vector<MirroredDirectory> mirrored() { return offsite_.mirrored(); }
@@ -88,6 +92,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
 
   Clock& clock_;
   Replicator& replicator_;
+  Cluster& cluster_;
   kj::Own<WeakRef> self_;
   FairQueue fairQueue_{clock_.timer()};
   uint64_t callCount_ = 0;
@@ -112,6 +117,8 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   SnapshotService snapshots_;
   OffsiteService offsite_;
   LimitService limits_;
+  PolicyAudit policyAudit_;
+  PolicyService policies_;
   SnapshotFence snapshotFence_;
   RestoredBlocks restoredBlocks_;
   HoleAudit holes_;

@@ -186,6 +186,15 @@ inline std::map<std::string, Errno> everyCallAbout(RawSession& s, InodeId ino, I
   auto diff = server.diffRequest();
   diff.initQuery().setDirectory(ino.value);
   all["diff"] = s.ask(diff).getErr();
+  auto nearest = server.nearestPolicyRequest();
+  nearest.setDirectory(ino.value);
+  all["nearestPolicy"] = s.ask(nearest).getErr();
+  auto policies = server.policiesRequest();
+  policies.setDirectory(ino.value);
+  all["policies"] = s.ask(policies).getErr();
+  auto plan = server.planPolicyRequest();
+  plan.initSet().setDirectory(ino.value);
+  all["planPolicy"] = s.ask(plan).getErr();
   all["versions"] = inScope(s, server.versionsRequest(), ino, "secret").getErr();
   all["deleted"] = inScope(s, server.deletedRequest(), ino).getErr();
   all["purge"] = inScope(s, server.purgeRequest(), ino).getErr();

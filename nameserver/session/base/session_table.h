@@ -44,6 +44,7 @@ struct LiveSession {
   bool reservesQuota = false;
   bool chargesHoles = false;
   bool obeysLimits = false;
+  bool knowsPolicies = false;
   std::string programVersion;
   uint32_t recoveries = 0;
   bool delaysNames = false;

@@ -16,8 +16,11 @@ Task<Errno> BlockMaps::rows(CallOrigin caller, Rpc::RowsParams::Reader params,
                             Rpc::RowsResults::Builder results) {
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
-  if (leases_.table().holder(ino) == caller.session) co_await snapshotFence_.wait(ino);
-  auto hold = co_await leases_.table().use(ino, caller.session);
+  kj::Own<LeaseTable::Hold> hold;
+  if (!params.getSaved()) {
+    if (leases_.table().holder(ino) == caller.session) co_await snapshotFence_.wait(ino);
+    hold = co_await leases_.table().use(ino, caller.session);
+  }
   co_await confirmQuery(replicator_, params);
   auto attr = regularFile(caller, ino);
   if (!attr.ok()) co_return attr.err();
@@ -27,8 +30,14 @@ Task<Errno> BlockMaps::rows(CallOrigin caller, Rpc::RowsParams::Reader params,
   results.setSize(attr->size);
   snapshotFence_.protect(ino, *map);
   putRows(*map, results);
-  leases_.describeVersion(ino, results.initDataVersion());
   results.setView(queries_.viewVersion());
+  if (params.getSaved()) {
+    auto store = queries_.store();
+    toWire(meta::policyOf(store, ino), results.initPolicy());
+    results.setBlockBytes(attr->blockBytes);
+    co_return Errno::OK;
+  }
+  leases_.describeVersion(ino, results.initDataVersion());
   caches_.allowNames(caller.session, InodeId(), results.initKeep());
   results.getKeep().setAttr(caches_.allowAttributes(caller.session, *attr));
   co_return Errno::OK;
@@ -41,7 +50,12 @@ Task<Errno> BlockMaps::acquire(CallOrigin caller, Rpc::AcquireParams::Reader par
   co_await replicator_.confirm();
   auto attr = regularFile(caller, ino);
   if (!attr.ok()) co_return attr.err();
-  if (queries_.isSealedFor(ino, caller.session)) co_return Errno::RO_FS;
+  bool relocates = params.getRelocates();
+  if (auto err = checkSeal(caller, ino, relocates); err != Errno::OK) co_return err;
+  if (relocates) {
+    bool answers = co_await leases_.holderAnswers(ino, caller.session);
+    if (!answers) co_return Errno::BUSY;
+  }
   if (attr->allocated != 0 && snapshotFence_.covers(ino)) {
     co_await snapshotFence_.wait(ino);
     co_await replicator_.confirm();
@@ -62,16 +76,24 @@ Task<Errno> BlockMaps::acquire(CallOrigin caller, Rpc::AcquireParams::Reader par
       co_await replicator_.confirm();
     }
   } while (isBarred());
-  auto err = replyWithLease(caller, ino, results);
+  auto err = replyWithLease(caller, ino, relocates, results);
   if (err == Errno::OK) results.setCount(invalidation->count());
   co_return err;
 }
 
-Errno BlockMaps::replyWithLease(CallOrigin caller, InodeId ino,
+Errno BlockMaps::checkSeal(CallOrigin caller, InodeId ino, bool relocates) {
+  if (!queries_.isSealedFor(ino, caller.session)) return Errno::OK;
+  if (!relocates || leases_.confinementOf(caller.session) ||
+      !queries_.store().supports(Feature::STORAGE_CLASSES))
+    return Errno::RO_FS;
+  return queries_.isClosedTo(ino, caller.session) ? Errno::BUSY : Errno::OK;
+}
+
+Errno BlockMaps::replyWithLease(CallOrigin caller, InodeId ino, bool relocates,
                                 Rpc::AcquireResults::Builder results) {
   auto attr = queries_.getattr(ino);
   if (grants_.lacksReservations(caller.session, ino)) attr = Errno::QUOTA;
-  if (queries_.isSealedFor(ino, caller.session)) attr = Errno::RO_FS;
+  if (auto err = checkSeal(caller, ino, relocates); err != Errno::OK) attr = err;
   if (pins_.isStaleFor(caller, ino)) attr = Errno::STALE;
   if (auto confinement = leases_.confinementOf(caller.session)) {
     if (auto refusal = confinement->lease(ino); refusal != Errno::OK) return refusal;

@@ -36,7 +36,9 @@ class BlockMaps {
 
  private:
   Outcome<InodeAttr> regularFile(CallOrigin caller, InodeId ino);
-  Errno replyWithLease(CallOrigin caller, InodeId ino, Rpc::AcquireResults::Builder results);
+  Errno checkSeal(CallOrigin caller, InodeId ino, bool relocates);
+  Errno replyWithLease(CallOrigin caller, InodeId ino, bool relocates,
+                       Rpc::AcquireResults::Builder results);
 
   Queries& queries_;
   Replicator& replicator_;

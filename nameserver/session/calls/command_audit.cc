@@ -77,6 +77,17 @@ CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetDefaultQuotaParams::Reader
            what + " on " + pathOf(params.getSet().getDirectory())}};
 }
 
+CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetPolicyParams::Reader params) {
+  auto set = params.getSet();
+  auto policy = fromWire(set.getPolicy());
+  auto replicas = policy.replicas == 0 ? "the cluster's" : std::to_string(policy.replicas);
+  auto what = set.hasPolicy()
+                  ? std::string("set a storage policy of class ") + className(policy.storageClass) +
+                        " and " + replicas + " replicas"
+                  : "remove the storage policy";
+  return {{auditedUid(params.getCredentials()), what + " on " + pathOf(set.getDirectory())}};
+}
+
 CommandAudit::Actions CommandAudit::actionsOf(Rpc::KeepingParams::Reader params) {
   if (!params.hasSet()) return {};
   auto set = params.getSet();

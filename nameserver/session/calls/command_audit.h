@@ -1,5 +1,5 @@
 #pragma once
-// Audit lines for the session RPCs that change tokens, quotas, limits, retention, snapshots or mirrors, or destroy old data (A23).
+// Audit lines for the session RPCs that change tokens, quotas, policies, limits, retention, snapshots or mirrors, or destroy old data (A23).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 // Invariant: such a call leaves a line also if it is cancelled, because its command may still take effect.
@@ -90,6 +90,7 @@ class CommandAudit {
 
   Actions actionsOf(Rpc::SetQuotaParams::Reader params);
   Actions actionsOf(Rpc::SetDefaultQuotaParams::Reader params);
+  Actions actionsOf(Rpc::SetPolicyParams::Reader params);
   Actions actionsOf(Rpc::KeepingParams::Reader params);
   Actions actionsOf(Rpc::PurgeParams::Reader params);
   Actions actionsOf(Rpc::ChangeSnapshotsParams::Reader params);

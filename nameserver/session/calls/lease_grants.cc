@@ -25,7 +25,10 @@ uint64_t LeaseGrants::offer(SessionId id, const InodeAttr& attr, schema::Attr::B
   auto session = sessions_.find(id);
   if (session != nullptr && session->restrictions && !session->ownsDirectories) return 0;
   if (!mayGrantUnasked(id, attr)) return 0;
-  if (attr.kind == schema::Kind::DIRECTORY) replied.setQuota(quotas_.quotaOf(attr.ino).value);
+  if (attr.kind == schema::Kind::DIRECTORY) {
+    replied.setQuota(quotas_.quotaOf(attr.ino).value);
+    describePolicy(attr.ino, replied);
+  }
   return leases_.table().offer(attr.ino, id);
 }
 
@@ -40,6 +43,9 @@ bool LeaseGrants::mayGrantUnasked(SessionId id, const InodeAttr& attr) {
   auto confinement = confinementOf(id);
   if (confinement && !confinement->mayHold(attr.ino)) return false;
   auto session = sessions_.find(id);
+  if (!isFile && (session == nullptr || !session->knowsPolicies)) {
+    if (auto store = queries_.store(); !meta::policyOf(store, attr.ino).isDefault()) return false;
+  }
   if (session != nullptr && session->reservesQuota) return !lacksReservations(id, attr.ino);
   return isFile ? !quotas_.needsReservations(attr.ino, session != nullptr && session->restrictions)
                 : !quotas_.quotaOf(attr.ino);
@@ -59,15 +65,25 @@ void LeaseGrants::describeWithoutQuota(const InodeAttr& attr, schema::Attr::Buil
   if (attr.kind == schema::Kind::FILE) leases_.describeVersion(attr.ino, to.initDataVersion());
 }
 
+void LeaseGrants::describePolicy(InodeId ino, schema::Attr::Builder to, meta::PolicyCache* cache) {
+  auto store = queries_.store();
+  if (auto policy = meta::policyOf(store, ino, cache); !policy.isDefault())
+    toWire(policy, to.initPolicy());
+}
+
 void LeaseGrants::describe(const InodeAttr& attr, schema::Attr::Builder to) {
   describeWithoutQuota(attr, to);
-  if (leases_.table().holder(attr.ino)) to.setQuota(quotas_.quotaOf(attr.ino).value);
+  if (!leases_.table().holder(attr.ino)) return;
+  to.setQuota(quotas_.quotaOf(attr.ino).value);
+  describePolicy(attr.ino, to);
 }
 
 void LeaseGrants::describeEntry(const InodeAttr& attr, schema::Attr::Builder to,
-                                meta::Inherited<InodeId>& quotas) {
+                                meta::Inherited<InodeId>& quotas, meta::PolicyCache& policies) {
   describeWithoutQuota(attr, to);
-  if (!leases_.table().holder(attr.ino) || !quotas_.anyQuotas()) return;
+  if (!leases_.table().holder(attr.ino)) return;
+  describePolicy(attr.ino, to, &policies);
+  if (!quotas_.anyQuotas()) return;
   auto store = queries_.store();
   auto charged = attr.kind == schema::Kind::DIRECTORY ? attr.ino : meta::countedIn(store, attr.ino);
   auto nearest = [&](InodeId at, InodeId above) {

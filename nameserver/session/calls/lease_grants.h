@@ -5,8 +5,9 @@
 // Thread: the loop's. Owner: Sessions, for one term.
 // Invariant: no lease is granted unasked while another client may cache the inode (M1), in a tree
 // that is being drained (F3) or sealed (E3), or to a client that lacks the quota reservations for it (Q5).
+// A client that does not know policies gets no directory under one (J4).
 
-#include "nameserver/meta/ancestors.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/session/leases/client_caches.h"
 #include "nameserver/session/leases/lease_service.h"
 #include "nameserver/session/quotas/quota_admission.h"
@@ -34,14 +35,16 @@ class LeaseGrants {
   bool lacksReservations(SessionId id, InodeId file);  // so it must not hold the lease (Q5)
 
   void describe(const InodeAttr& attr, schema::Attr::Builder to);
-  // With the data version and, while the inode is leased, its quota.
+  // With the data version and, while the inode is leased, its quota and policy.
   void describeEntry(const InodeAttr& attr, schema::Attr::Builder to,
-                     meta::Inherited<InodeId>& quotas);  // the same for many that have names
+                     meta::Inherited<InodeId>& quotas, meta::PolicyCache& policies);
+  // The same for many that have names.
   std::optional<Confinement> confinementOf(SessionId id) { return leases_.confinementOf(id); }
   uint64_t grantCount() const { return grantCount_; }
 
  private:
   void describeWithoutQuota(const InodeAttr& attr, schema::Attr::Builder to);
+  void describePolicy(InodeId ino, schema::Attr::Builder to, meta::PolicyCache* cache = nullptr);
   bool mayGrantUnasked(SessionId id, const InodeAttr& attr);
 
   Queries& queries_;

@@ -141,7 +141,7 @@ void ListingReplies::putEntries(SessionId id, InodeId directory,
     if (!attrs || leases_.heldByOther(entry.ino, id)) continue;  // G10
     auto attr = queries_.getattr(entry.ino);
     if (!attr.ok()) continue;
-    grants_.describeEntry(*attr, reply.initAttr(), walks.quotas);
+    grants_.describeEntry(*attr, reply.initAttr(), walks.quotas, walks.policies);
     reply.setKeepAttr(caches_.allowAttributes(id, *attr));
     if (reply.getKeepAttr()) addBlockMapIfSmall(queries_, *attr, reply);
     addTargetIfShort(queries_, *attr, reply);

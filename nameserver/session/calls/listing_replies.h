@@ -48,6 +48,7 @@ class ListingReplies {
   struct Walks {  // up the tree, of one reply (L8)
     meta::WalkBudget budget;
     meta::Inherited<InodeId> quotas;
+    meta::PolicyCache policies;
   };
 
   bool afford(Walks& walks, InodeId directory);  // one more from there

@@ -76,6 +76,7 @@ Task<bool> MetadataReads::replyWithReport(CallOrigin caller, InodeId ino,
     co_return false;
   grants_.describe(*attr, results.initAttr());
   results.getAttr().setQuota(0);  // only for the holder
+  results.getAttr().disownPolicy();
   co_return true;
 }
 

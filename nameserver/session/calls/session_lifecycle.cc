@@ -102,6 +102,7 @@ void SessionLifecycle::negotiate(LiveSession& session, AttachParams params) {
   session.reservesQuota = params.getReservesQuota();
   session.chargesHoles = params.getChargesHoles();
   session.obeysLimits = params.getObeysLimits();
+  session.knowsPolicies = params.getKnowsPolicies();
   session.programVersion =
       std::string_view(params.getProgramVersion().cStr()).substr(0, kTextBytesMax);
   session.recoveries = params.getRecoveries();

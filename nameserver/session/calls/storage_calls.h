@@ -33,6 +33,10 @@ class StorageCalls {
   Task<void> announceViews();  // for ever; a client that misses one asks with view()
 
  private:
+  Task<Outcome<Places>> place(CallOrigin caller, Rpc::AllotParams::Reader params);
+  Task<bool> mayUse(CallOrigin caller, std::function<bool(StoragePolicy)> isWanted);
+  // A restricted session: such a policy is the default, or applies to something that it can write.
+
   Clock& clock_;
   Queries& queries_;
   Replicator& replicator_;

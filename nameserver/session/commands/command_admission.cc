@@ -1,6 +1,8 @@
 #include "nameserver/session/commands/command_admission.h"
 
+#include "nameserver/meta/policy.h"
 #include "nameserver/meta/preimages.h"
+#include "nameserver/session/commands/policy_changes.h"
 
 namespace dfs {
 namespace {
@@ -29,7 +31,9 @@ Task<Errno> CommandAdmission::prepare(CallOrigin caller, schema::Command::Reader
   }
   for (auto directory : directoriesOpenedBy(queries_, command))
     co_await barrier_.recallDirectories(directory, caller.session);
-  if (quotas_.anyQuotas()) co_return co_await acquireUnderQuotas(caller, command, pending);
+  bool hasQuotas = quotas_.anyQuotas();
+  if (hasQuotas || command.getDo().isRename())
+    co_return co_await acquireAtBorders(caller, command, pending, hasQuotas);
   co_await acquireNeeds(caller.session, command, pending);
   co_return Errno::OK;
 }
@@ -55,19 +59,27 @@ Task<void> CommandAdmission::acquireNeeds(SessionId id, schema::Command::Reader 
       KJ_EXCEPTION(OVERLOADED, "the directory entries that a command needs keep changing"));
 }
 
-Task<Errno> CommandAdmission::acquireUnderQuotas(CallOrigin caller, schema::Command::Reader command,
-                                                 PendingCommand& pending) {
-  // Afterwards nobody holds a lease in a tree that the command moves under another quota (Q3).
+Task<Errno> CommandAdmission::awaitQuotas(SessionId id, schema::Command::Reader command) {
   bool isExempt = QuotaAdmission::isExempt(command);
+  if (!isExempt) co_await quotas_.makeRoom(id, command);
+  if (command.getDo().isClone()) co_return co_await quotas_.checkClone(command);
+  if (command.getDo().isSetxattr() && !isExempt)
+    co_return co_await quotas_.checkSetxattr(id, command);
+  co_return Errno::OK;
+}
+
+Task<Errno> CommandAdmission::acquireAtBorders(CallOrigin caller, schema::Command::Reader command,
+                                               PendingCommand& pending, bool hasQuotas) {
+  // Afterwards nobody holds a lease in a tree that the command moves under another quota (Q3) or policy (J4).
   for (;;) {
     auto refusal = Errno::OK;
-    if (!isExempt) co_await quotas_.makeRoom(caller.session, command);
-    if (command.getDo().isClone()) refusal = co_await quotas_.checkClone(command);
-    if (command.getDo().isSetxattr() && !isExempt)
-      refusal = co_await quotas_.checkSetxattr(caller.session, command);
+    if (hasQuotas) refusal = co_await awaitQuotas(caller.session, command);
     if (refusal != Errno::OK) co_return refusal;
     co_await acquireNeeds(caller.session, command, pending);
-    auto moved = quotas_.crossing(command);
+    bool isAcknowledged = command.getCredentials().getAcknowledged() ||
+                          sessions_.recoversUnreserved(sessions_.current(caller));
+    auto moved = movedAcrossPolicies(queries_, command, isAcknowledged);
+    if (hasQuotas) std::ranges::copy(quotas_.crossing(command), std::back_inserter(moved));
     std::erase_if(moved, [&pending](InodeId ino) { return pending.closures.contains(ino); });
     if (moved.empty()) co_return Errno::OK;
     pending.holds.clear();
@@ -86,7 +98,8 @@ Errno CommandAdmission::admit(CallOrigin caller, schema::Command::Reader command
   namesInFlight_.insert(needs.names.begin(), needs.names.end());
   if (needs.contents) {
     leases_.versions().beginChange(needs.contents);
-    leases_.writers().note(needs.contents, caller.session);
+    if (!isTrustedRelocation(caller, command))
+      leases_.writers().note(needs.contents, caller.session);
   }
   pending.inFlight = kj::heap(kj::defer([this, reserved = kj::mv(needs)]() { release(reserved); }));
   return Errno::OK;
@@ -112,6 +125,12 @@ Errno CommandAdmission::check(CallOrigin caller, schema::Command::Reader command
   auto overdrafts = quotas_.overdraw(session.machine, sessions_.countOf(session.machine), command);
   if (overdrafts.ok()) pending.overdrafts = kj::mv(*overdrafts);
   return overdrafts.err();
+}
+
+bool CommandAdmission::isTrustedRelocation(CallOrigin caller, schema::Command::Reader command) {
+  auto store = queries_.store();
+  return command.getDo().isPublish() && meta::isRelocation(store, command.getDo().getPublish()) &&
+         !sessions_.current(caller).restrictions;
 }
 
 void CommandAdmission::release(const Needs& needs) {

@@ -50,8 +50,10 @@ class CommandAdmission {
 
  private:
   Task<void> acquireNeeds(SessionId id, schema::Command::Reader command, PendingCommand& pending);
-  Task<Errno> acquireUnderQuotas(CallOrigin caller, schema::Command::Reader command,
-                                 PendingCommand& pending);
+  Task<Errno> awaitQuotas(SessionId id, schema::Command::Reader command);
+  Task<Errno> acquireAtBorders(CallOrigin caller, schema::Command::Reader command,
+                               PendingCommand& pending, bool hasQuotas);
+  bool isTrustedRelocation(CallOrigin caller, schema::Command::Reader command);  // no write for S8
   Errno check(CallOrigin caller, schema::Command::Reader command, PendingCommand& pending);
   void release(const Needs& needs);
 

@@ -2,6 +2,7 @@
 
 #include "common/posix/command_traits.h"
 #include "common/posix/inode_rules.h"
+#include "nameserver/session/commands/policy_changes.h"
 
 namespace dfs {
 namespace {
@@ -60,6 +61,8 @@ Task<void> CommandProposer::run(SessionId id, CommandMessage command, Durable wh
   }
   bool moves = movesDirectory(queries_, reader);
   auto entersQuota = quotas_.linkedAcross(reader);
+  RelinkedFiles relinked;
+  relinked.add(queries_, reader);
   auto proposed = replicator_.propose(kj::mv(command), when);
   if (relinks) proposed = barrier_.trackMove(kj::mv(proposed));
   auto tried = co_await attempt(kj::mv(proposed));
@@ -69,6 +72,7 @@ Task<void> CommandProposer::run(SessionId id, CommandMessage command, Durable wh
   }
   if (moves) leases_.noteDirectoryMoved();
   if (entersQuota) leases_.startRecall(entersQuota);
+  relinked.recallChanged(queries_, leases_);
   pending->outcome = kj::mv(KJ_ASSERT_NONNULL(tried.value));
   if (creates) holders_.noteCreated(InodeId(pending->outcome->getRoot<schema::Outcome>().getIno()));
   if (moves && pending->outcome->getRoot<schema::Outcome>().getErr() == Errno::OK) {

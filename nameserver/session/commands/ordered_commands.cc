@@ -1,6 +1,7 @@
 #include "nameserver/session/commands/ordered_commands.h"
 
 #include "nameserver/session/commands/needs.h"
+#include "nameserver/session/commands/policy_changes.h"
 #include "nameserver/session/commands/restricted_batch.h"
 
 #include <algorithm>
@@ -32,6 +33,7 @@ struct OrderedCommands::Batch {
   std::vector<Errno> outcomes;           // of all
   std::vector<kj::Own<Watches::Change>> invalidations;
   std::set<InodeId> touched, created;
+  RelinkedFiles relinked;
   bool mayBeCached = true;
   kj::Own<RestrictedBatch> restricted;  // null: the session is not
   kj::Own<void> turn;                   // of a restricted session
@@ -132,6 +134,7 @@ Task<kj::Own<OrderedCommands::Batch>> OrderedCommands::apply(CallOrigin sender, 
   tasks_.add(keepUntilApplied(kj::mv(applied), kj::mv(batch), kj::mv(pair.fulfiller)));
   auto done = co_await kj::mv(pair.promise);
   done->invalidations.clear();
+  done->relinked.recallChanged(queries_, leases_);
   co_return kj::mv(done);
 }
 
@@ -205,6 +208,7 @@ bool OrderedCommands::add(SessionId id, Rpc::Ordered::Reader one, Batch& batch) 
   }
   if (what.isCreate()) batch.created.insert(InodeId(what.getCreate().getIno()));
   batch.invalidations.push_back(caches_.watches().begin(kj::mv(touched), id));
+  batch.relinked.add(queries_, command);
   batch.commands.push_back(stamper_.asStamped(command));
   return true;
 }

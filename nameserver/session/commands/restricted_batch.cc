@@ -1,6 +1,7 @@
 #include "nameserver/session/commands/restricted_batch.h"
 
 #include "common/posix/restricted_commands.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/session/commands/needs.h"
 
 #include <algorithm>
@@ -29,9 +30,9 @@ Errno RestrictedBatch::admit(Confinement& confinement, schema::Command::Reader c
 }
 
 bool RestrictedBatch::isStillAdmitted(Confinement& confinement) {
-  // A directory may have been released, moved under another quota, and offered again.
+  // A directory may have been released, moved under another quota or policy, and offered again.
   return std::ranges::all_of(existing_, [&](InodeId ino) { return holds(confinement, ino); }) &&
-         std::ranges::all_of(moves_, [this](const Move& move) { return staysInQuota(move); });
+         std::ranges::all_of(moves_, [this](const Move& move) { return crossesNoBorder(move); });
 }
 
 Errno RestrictedBatch::admitCreate(Confinement& confinement, schema::Create::Reader create) {
@@ -47,7 +48,7 @@ Errno RestrictedBatch::admitCreate(Confinement& confinement, schema::Create::Rea
 
 Errno RestrictedBatch::admitRename(schema::Rename::Reader rename) {
   Move move{existingAncestor(rename.getFromParent()), existingAncestor(rename.getToParent())};
-  if (!staysInQuota(move)) return Errno::X_DEV;
+  if (!crossesNoBorder(move)) return Errno::X_DEV;
   moves_.insert(move);
   // Also within one parent: a later command may take it further under its new name.
   auto moved = queries_.lookup(InodeId(rename.getFromParent()), rename.getFromName());
@@ -55,8 +56,11 @@ Errno RestrictedBatch::admitRename(schema::Rename::Reader rename) {
   return Errno::OK;
 }
 
-bool RestrictedBatch::staysInQuota(const Move& move) {
-  return move.first == move.second || quotas_.quotaOf(move.first) == quotas_.quotaOf(move.second);
+bool RestrictedBatch::crossesNoBorder(const Move& move) {
+  if (move.first == move.second) return true;
+  auto store = queries_.store();
+  return quotas_.quotaOf(move.first) == quotas_.quotaOf(move.second) &&
+         meta::policyOf(store, move.first) == meta::policyOf(store, move.second);
 }
 
 bool RestrictedBatch::holds(Confinement& confinement, InodeId ino) {

@@ -37,7 +37,7 @@ class RestrictedBatch {
 
   Errno admitCreate(Confinement& confinement, schema::Create::Reader create);
   Errno admitRename(schema::Rename::Reader rename);
-  bool staysInQuota(const Move& move);
+  bool crossesNoBorder(const Move& move);
   bool holds(Confinement& confinement, InodeId ino);
   InodeId existingAncestor(uint64_t directory) const;  // or itself
 

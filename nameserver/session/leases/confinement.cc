@@ -156,11 +156,15 @@ Errno Confinement::command(schema::Command::Reader command) {
       return setattr(what.getSetattr());
     case What::SETXATTR:
       return setxattr(what.getSetxattr());
-    case What::PUBLISH:
-      return lease(InodeId(what.getPublish().getIno()));
+    case What::PUBLISH: {
+      InodeId ino(what.getPublish().getIno());
+      bool passesSeal = what.getPublish().getRelocates() && queries_.isSealedFor(ino, session_);
+      return firstError(lease(ino), passesSeal ? Errno::RO_FS : Errno::OK);
+    }
     case What::PUNCH:
       return lease(InodeId(what.getPunch().getIno()));
     case What::CLONE:
+      if (what.getClone().getAnyPool()) return Errno::PERM;
       return firstError(readSource(what.getClone()), lease(InodeId(what.getClone().getTo())));
     case What::ACCESSED:
     case What::DELETE_ORPHANS:

@@ -4,7 +4,8 @@ namespace dfs {
 
 LeaseService::LeaseService(Env& env, Queries& queries, SessionTable& sessions, GracePeriod& grace,
                            Holders& holders, kj::TaskSet& tasks)
-    : queries_(queries),
+    : clock_(env.clock),
+      queries_(queries),
       sessions_(sessions),
       grace_(grace),
       holders_(holders),
@@ -111,6 +112,22 @@ kj::Promise<void> LeaseService::recall(const std::vector<InodeId>& inos) {
   auto recalls = kj::heapArrayBuilder<kj::Promise<void>>(inos.size());
   for (auto ino : inos) recalls.add(recall(ino));
   return kj::joinPromises(recalls.finish());
+}
+
+kj::Promise<bool> LeaseService::holderAnswers(InodeId ino, SessionId asking) {
+  constexpr uint64_t kPatienceMs = 2'000;
+  if (!table_.heldByOther(ino, asking)) return true;
+  auto* holder = sessions_.find(table_.holder(ino));
+  if (holder == nullptr || holder->ending) return true;
+  auto* callback = sessions_.callbackOf(holder->id);
+  if (callback == nullptr || sessions_.isUnresponsive(*holder)) return false;
+  auto hint = callback->viewChangedRequest();  // every release answers it at once
+  hint.setVersion(queries_.viewVersion());
+  auto late = clock_.timer().afterDelay(kPatienceMs * kj::MILLISECONDS);
+  return hint.send()
+      .then([](auto&&) { return true; },
+            [](kj::Exception&& e) { return e.getType() != kj::Exception::Type::DISCONNECTED; })
+      .exclusiveJoin(late.then([]() { return false; }));
 }
 
 void LeaseService::sendRecall(SessionId session, InodeId ino, uint64_t sequence) {

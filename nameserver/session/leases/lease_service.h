@@ -46,6 +46,8 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   Task<void> recall(InodeId ino);  // resolves once nobody has held it for a moment
   kj::Promise<void> recall(const std::vector<InodeId>& inos);
   void startRecall(InodeId ino) { tasks_.add(recall(ino)); }
+  kj::Promise<bool> holderAnswers(InodeId ino, SessionId asking);
+  // Within two seconds; true if no other session holds it. Unlike a recall, this evicts nobody.
   void noteDirectoryMoved() { directoryMoved_ = true; }
   // The next tick recalls the leases that have left a restricted session's subtree (A14).
   void tick();
@@ -61,6 +63,7 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   void evictBlockingHolders();
   void recallLeasesOutsideSubtrees();
 
+  Clock& clock_;
   Queries& queries_;
   SessionTable& sessions_;
   GracePeriod& grace_;

@@ -32,6 +32,7 @@ inline void describeSettings(const meta::DirectorySettings& settings,
   toWire(settings.unknownUpTo, to.initUnknownUpTo());
   toWire(settings.eachLimit, to.initEachLimit());
   if (settings.enforcedRule) describeRule(*settings.enforcedRule, true, to.initEnforcedRule());
+  if (settings.policy) toWire(*settings.policy, to.initPolicy());
 }
 
 }  // namespace dfs

@@ -7,6 +7,7 @@
 #include "common/base/kv.h"
 #include "nameserver/meta/keys.h"
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -30,10 +31,12 @@ class TestKv final : public Kv {
   }
   void put(KvTable table, Bytes key, Bytes value) override {
     KJ_REQUIRE(key.size() >= 1 && key.size() <= kKvKeyBytesMax);
+    if (beforeWrite) beforeWrite(static_cast<meta::Table>(table), key, value);
     writes += 1;
     maps_[static_cast<uint8_t>(table)][text(key)] = text(value);
   }
   bool erase(KvTable table, Bytes key) override {
+    if (beforeWrite) beforeWrite(static_cast<meta::Table>(table), key, nullptr);
     writes += 1;
     return maps_[static_cast<uint8_t>(table)].erase(text(key)) != 0;
   }
@@ -72,6 +75,7 @@ class TestKv final : public Kv {
   }
 
   uint64_t writes = 0, gets = 0, cursors = 0, cursorSteps = 0;
+  std::function<void(meta::Table, Bytes key, const kj::Maybe<Bytes>& next)> beforeWrite;
 
  private:
   class Cursor final : public KvCursor {

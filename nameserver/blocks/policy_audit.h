@@ -1,0 +1,99 @@
+#pragma once
+// Counts, for each directory with a storage policy, the bytes of its files that lie in other pools (J6).
+//
+// A block counts once for each policy directory in which its file has a name, unless that policy or
+// the file's strongest accepts it. Directory 0 stands for the default. Files under /.dfs do not count.
+// It sees each write to the metadata, and has those chains scanned in which a count may have risen.
+// Chains with misplaced blocks are scanned again after any change. One that cannot be scanned keeps
+// its last result. Nothing is stored, and nothing is read until the cluster has had a policy.
+//
+// Thread: the loop's. Owner: Sessions, for one term; it outlives the BlockScanner.
+// Invariant: while isScanned() is true for a directory, its counts are not too low.
+
+#include "common/async/work_budget.h"
+#include "nameserver/blocks/block_visitor.h"
+#include "nameserver/meta/policy_records.h"
+
+#include <array>
+
+namespace dfs {
+
+struct Misplaced {
+  uint64_t bytes = 0;
+  uint64_t underReplicatedBytes = 0;  // of these, in chains with fewer replicas than are asked for
+  bool operator==(const Misplaced&) const = default;
+};
+
+class PolicyAudit final : public BlockVisitor {
+ public:
+  PolicyAudit(Clock& clock, Queries& queries, Cluster& cluster);
+  KJ_DISALLOW_COPY(PolicyAudit);
+
+  void beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next);
+
+  bool visitsInGracePeriod() const override { return true; }
+  void request(ScanRequests& requests) override;
+  void begin(ChainId chain) override;
+  kj::Promise<void> visit(const ScanPage& page) override;
+  void finish(ChainId chain) override;
+
+  using Counts = std::map<InodeId, Misplaced>;  // by directory; only those that have any
+  const Counts& counts() const { return totals_; }
+  Misplaced countOf(InodeId directory) const;
+
+  using Tick = uint64_t;  // orders the changes and the passes
+  Tick scannedUpTo();     // walks the view, so one result serves many directories
+  bool isScanned(InodeId directory, Tick upTo) const;
+  bool isScanned(Tick upTo) const { return upTo >= now_; }  // for all of them
+
+ private:
+  struct Tally {
+    Tick began = 0;
+    uint64_t writes = 0;  // as writes_ at that time
+    Counts counts = {};
+    bool hasUncounted = false;  // misplaced blocks that a link or a rename could bring into a count
+
+    bool isEmpty() const { return counts.empty() && !hasUncounted; }
+  };
+  struct Pass {
+    Tally tally;
+    BlockUse last = {};  // a range may be shown again
+  };
+  struct Chain {
+    Tick changed = 0;  // when a count may last have risen
+    Tally finished;
+  };
+  struct Owners;
+  struct Walks;
+
+  void policyChanges(meta::Store& store, InodeId directory, bool isRemoved);
+  void rowAdded(meta::Store& store, InodeId ino, uint64_t index, Bytes value);
+  void nameErased(meta::Store& store, InodeId ino, InodeId parent);
+  void nameAdded(meta::Store& store, InodeId ino, InodeId parent);
+  void chainChanges(meta::Store& store, ChainId id, Bytes next);
+  void followReplicaCount();
+  void doubtEverything() { allChainsChanged_ = allDirectoriesChanged_ = ++now_; }
+  std::optional<Tick> outdatedPass(ChainId id);  // when it began; none: the chain is current
+
+  Task<void> count(const ScanPage& page, PoolId pool, uint8_t replicas);
+  Task<Owners> ownersOf(InodeId file, Walks& walks);  // count() owns `walks`
+  void forget(InodeId directory);
+
+  Queries& queries_;
+  Cluster& cluster_;
+  WorkBudget slices_;
+  bool isActive_ = false;  // the cluster has had a policy
+  uint8_t usualReplicas_ = 0;
+  uint64_t writes_ = 0;  // of rows, names and policies
+  Tick now_ = 0, allChainsChanged_ = 0, allDirectoriesChanged_ = 0;
+  Tick misplacedMoved_ = 0;                   // concerns the chains that have any
+  std::map<InodeId, Tick> directoryChanged_;  // until all chains are current
+  std::map<ChainId, Chain> chains_;
+  std::map<ChainId, Pass> passes_;
+  std::set<ChainId> withMisplaced_;  // by their finished pass
+  Counts totals_;
+  std::array<std::pair<InodeId, InodeId>, 2> erasedNames_;  // the last two: inode and directory
+  std::pair<InodeId, StoragePolicy> lastWritten_;           // valid until a name or policy changes
+};
+
+}  // namespace dfs

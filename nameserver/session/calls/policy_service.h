@@ -1,0 +1,68 @@
+#pragma once
+// The calls of a session about storage policies, as in namespace.capnp, and what the status shows of them (J4, J6).
+//
+// Thread: the loop's. Owner: Sessions, for one term.
+// REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
+
+#include "nameserver/blocks/policy_audit.h"
+#include "nameserver/session/base/tree_requests.h"
+#include "nameserver/session/leases/lease_barrier.h"
+
+namespace dfs {
+
+struct PolicyReport {
+  std::string path;  // "/a/b"
+  StoragePolicy policy;
+  Misplaced misplaced;
+  bool isDefault =
+      false;  // it stands for all files under no policy, and is listed only if some are misplaced
+};
+
+struct PolicySummary {
+  static constexpr size_t kListedMax = 100;
+
+  uint64_t count = 0;     // of directories with a policy
+  Misplaced misplaced;    // in all
+  bool isScanned = true;  // otherwise the bytes may be too low
+  std::vector<PolicyReport> policies;
+  // The worst first, then the oldest. Very deep ones are left out beyond a WalkBudget (L8).
+};
+
+class PolicyService {
+ public:
+  PolicyService(Queries& queries, Cluster& cluster, Stamper& stamper, LeaseBarrier& barrier,
+                TreeRequests& requests, PolicyAudit& audit)
+      : queries_(queries),
+        cluster_(cluster),
+        stamper_(stamper),
+        barrier_(barrier),
+        requests_(requests),
+        audit_(audit) {}
+  KJ_DISALLOW_COPY(PolicyService);
+
+  using Rpc = schema::Session;
+  Task<Errno> serve(TreeClient client, Rpc::NearestPolicyParams::Reader params,
+                    Rpc::NearestPolicyResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::PoliciesParams::Reader params,
+                    Rpc::PoliciesResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::PlanPolicyParams::Reader params,
+                    Rpc::PlanPolicyResults::Builder results);
+  Task<Errno> serve(TreeClient client, Rpc::SetPolicyParams::Reader params,
+                    Rpc::SetPolicyResults::Builder results);
+
+  PolicySummary summary(size_t listedMax = PolicySummary::kListedMax);
+  void addHealth(std::vector<HealthSentence>& all);
+
+ private:
+  void describe(meta::NearestPolicy policy, PolicyAudit::Tick scanned,
+                schema::DirectoryPolicy::Builder to);
+
+  Queries& queries_;
+  Cluster& cluster_;
+  Stamper& stamper_;
+  LeaseBarrier& barrier_;
+  TreeRequests& requests_;
+  PolicyAudit& audit_;
+};
+
+}  // namespace dfs
