@@ -1,5 +1,6 @@
 #include "nameserver/blocks/old_data_meter.h"
 
+#include "nameserver/blocks/chain_class.h"
 #include "nameserver/meta/preimages.h"
 
 namespace dfs {
@@ -42,6 +43,15 @@ uint64_t OldDataMeter::Figure::correct(uint64_t boundNow) const {
 uint64_t OldDataMeter::ofSnapshot(uint64_t id, uint64_t bound) const {
   auto found = finished_.bySnapshot.find(id);
   return found == finished_.bySnapshot.end() ? bound : found->second.correct(bound);
+}
+
+uint64_t OldDataMeter::reclaimable(uint64_t bound, const View& view,
+                                   StorageClass storageClass) const {
+  if (storageClass == StorageClass::ANY) return reclaimable(bound);
+  Figure figure{finished_.reclaimable.bound, 0};
+  for (auto [chain, bytes] : finished_.reclaimableByChain)
+    figure.real += takesSpaceOn(view, chain, storageClass) ? bytes : 0;
+  return figure.correct(bound);
 }
 
 Task<bool> OldDataMeter::scanSome() {
@@ -129,8 +139,9 @@ void OldDataMeter::count(const SharedBlock& block) {
     } else if (claim.user.of == meta::BlockUser::HISTORY) {
       auto size = block.holes.allocated(claim.end);
       totals.history.add(size, real);
-      totals.reclaimable.add(size,
-                             claimedWithout(claim, block.holes, elsewhere | block.inSnapshots));
+      auto freed = claimedWithout(claim, block.holes, elsewhere | block.inSnapshots);
+      totals.reclaimable.add(size, freed);
+      totals.reclaimableByChain[block.id.chain()] += freed;
       if (real < size && totals.sharedBytes.size() < kMeteredSharedFilesMax)
         totals.sharedBytes[InodeId(claim.user.id)] += size - real;
     }

@@ -5,6 +5,7 @@
 // Each figure is the caller's upper bound from the metadata, corrected by the last complete scan.
 // What was added since that scan counts in full. All are bytes of one replica.
 
+#include "common/cluster/view.h"
 #include "nameserver/blocks/unit_sharing.h"
 
 #include <set>
@@ -27,6 +28,8 @@ class OldDataMeter {
   uint64_t ofHistory(uint64_t bound) const { return finished_.history.correct(bound); }
   uint64_t reclaimable(uint64_t bound) const { return finished_.reclaimable.correct(bound); }
   // Of that, what is in no snapshot.
+  uint64_t reclaimable(uint64_t bound, const View& view, StorageClass storageClass) const;
+  // Of that, what takes space on the class (J8).
   const std::map<InodeId, uint64_t>& sharedBytesInHistory() const { return finished_.sharedBytes; }
   // By file: what counts for another one.
 
@@ -40,6 +43,7 @@ class OldDataMeter {
   struct Totals {
     Figure snapshots, history, reclaimable;
     std::map<uint64_t, Figure> bySnapshot;
+    std::map<ChainId, uint64_t> reclaimableByChain;
     std::map<InodeId, uint64_t> sharedBytes;
   };
   struct Scan {

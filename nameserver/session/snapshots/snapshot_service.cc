@@ -3,6 +3,7 @@
 #include "common/async/detached.h"
 #include "common/text/time_text.h"
 #include "nameserver/meta/offsite_table.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/snapshot_queries.h"
 #include "nameserver/session/snapshots/settings_to_wire.h"
 
@@ -49,7 +50,7 @@ std::string scheduledName(uint32_t everySec, int64_t nowSec) {
 std::string whyNoSnapshot(Errno err) {
   switch (err) {
     case Errno::NO_SPACE:
-      return "the cluster is short of space";
+      return "the cluster, or the class that its policy names, is short of space";
     case Errno::BUSY:
       return "clients did not return their leases, or it is a mirror that is being updated";
     case Errno::AGAIN:
@@ -196,7 +197,7 @@ MirrorInfo SnapshotService::mirrorOn(InodeId directory) {
 bool SnapshotService::replacesCostlyBase(schema::SnapshotChange::Reader change) {
   // What a source holds for a mirror is freed only by the next update, as in F12.
   if (!change.isCreate() || !mirrorOfBaseName(meta::textOf(change.getCreate().getName())) ||
-      !isShortOfSpace())
+      !isShortOfSpace(InodeId(change.getDirectory())))
     return false;
   auto store = queries_.store();
   return std::ranges::any_of(
@@ -224,7 +225,8 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool nee
   if (pins_.blocks(wanted)) co_return pinned;
   auto store = queries_.store();
   if (wanted.isRelease() && !meta::supportsHolds(store)) co_return uint64_t{0};
-  if (wanted.isCreate() && needsSpace && isShortOfSpace()) co_return Errno::NO_SPACE;
+  if (wanted.isCreate() && needsSpace && isShortOfSpace(InodeId(wanted.getDirectory())))
+    co_return Errno::NO_SPACE;
   auto feature = wanted.isHold() ? Feature::SNAPSHOT_HOLDS : Feature::SNAPSHOTS;
   auto err = co_await requests_.require(feature, wanted.getAdmin());
   if (err != Errno::OK) co_return err;
@@ -241,9 +243,14 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool nee
   co_return uint64_t{0};
 }
 
-bool SnapshotService::isShortOfSpace() {
-  auto space = cluster_.space(kDefaultPool);
-  auto available = space.bytesFree + meter_.reclaimable(queries_.past().sums().bytes);
+bool SnapshotService::isShortOfSpace(InodeId directory) {
+  // By the directory's own class. "auto" spills, and one full subdirectory must not leave the rest
+  // of the tree without snapshots (J8).
+  auto store = queries_.store();
+  auto storageClass = meta::nearestPolicy(store, directory).policy.storageClass;
+  auto space = cluster_.classSpace(storageClass);
+  auto available = space.bytesFree +
+                   meter_.reclaimable(queries_.past().sums().bytes, cluster_.view(), storageClass);
   return space.settled && available < space.bytes / kFreeShareForSnapshots;
 }
 

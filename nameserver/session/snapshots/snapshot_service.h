@@ -70,7 +70,7 @@ class SnapshotService {
   Outcome<uint64_t> check(schema::Command::Reader command);  // as meta::checkSnapshotChange()
   Task<Outcome<uint64_t>> change(CommandMessage command, bool needsSpace = true);
   // The id of what it creates. Must run to its end, or clients could cache what it is removing (F14).
-  bool isShortOfSpace();
+  bool isShortOfSpace(InodeId directory);
   std::vector<meta::SnapshotRecord> takenBy(const meta::ScheduleRecord& schedule);  // newest first
   bool trustsClock(const meta::ScheduleRecord& schedule);
   Task<void> ageOut(meta::ScheduleRecord schedule);

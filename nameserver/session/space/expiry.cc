@@ -5,7 +5,10 @@
 #include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/quota.h"
+
+#include <algorithm>
 
 namespace dfs {
 namespace {
@@ -21,6 +24,10 @@ constexpr uint64_t kFreedWithinMs = 3'000;  // by the stores, once they may
 // So little history goes only if writers would fail otherwise.
 constexpr uint64_t kSparedBytes = 1U << 20, kSparedMetadataBytes = 256U << 10;
 constexpr uint64_t kEntriesMeasuredPerMs = 4;  // on average, while no disk is full
+
+StorageClass otherClass(StorageClass storageClass) {
+  return storageClass == StorageClass::SSD ? StorageClass::HDD : StorageClass::SSD;
+}
 
 }  // namespace
 
@@ -50,13 +57,28 @@ Task<void> Expiry::round() {
   } else if (replicator_.status().full) {
     co_await expire(clock_.read(), UINT64_MAX, {});
   }
-  bool suffices = co_await removedDataSuffices();
+  auto classes = cluster_.separateClasses();
+  for (auto storageClass : {StorageClass::SSD, StorageClass::HDD}) {
+    if (std::ranges::count(classes, storageClass) == 0) historyOn(storageClass).forget();
+  }
+  for (auto storageClass : classes) co_await relieve(storageClass);
+}
+
+Task<void> Expiry::relieve(StorageClass storageClass) {
+  if (storageClass != StorageClass::ANY) {
+    auto space = cluster_.classSpace(storageClass);
+    if (space.bytesFree >= space.bytes / kShortShare && !isFull(storageClass))
+      co_return historyOn(storageClass).forget();
+    co_await historyOn(storageClass).refresh();
+  }
+  bool suffices = co_await removedDataSuffices(storageClass);
   if (suffices) co_return;
   // Sparse and cloned files free less than they count for, so ask for more while writers wait.
-  for (auto bytes = bytesLacking(); bytes != 0; bytes = kj::min(bytes, UINT64_MAX / 2) * 2) {
-    co_await makeRoom(bytes);
+  for (auto bytes = bytesLacking(storageClass); bytes != 0;
+       bytes = kj::min(bytes, UINT64_MAX / 2) * 2) {
+    bool tried = co_await makeRoom(storageClass, bytes);
     co_await expireByAge();
-    if (!isFull() || bytesLacking() == 0) break;
+    if (!tried || !isFull(storageClass) || bytesLacking(storageClass) == 0) break;
   }
 }
 
@@ -83,7 +105,7 @@ Task<void> Expiry::limitMetadata() {
   measuredUpTo_ = sums.last;
   nextMeasureMs_ = env_.clock.bootMs() + sums.entries / kEntriesMeasuredPerMs;
   // A store may be on the same disk.
-  if (diskIsFull && sums.bytes > kSparedBytes) co_await makeRoom(sums.bytes / 2);
+  if (diskIsFull && sums.bytes > kSparedBytes) co_await makeRoom(StorageClass::ANY, sums.bytes / 2);
 }
 
 bool Expiry::choosesConsumers() {
@@ -94,52 +116,80 @@ bool Expiry::isFreeing() {
   return queries_.counts().reclaimBlocks != 0 || !queries_.trims(InodeId(), 1).empty();
 }
 
-bool Expiry::isFull() {
-  return cluster_.place(kDefaultPool, 1).err() == Errno::NO_SPACE;
+ClassHistory& Expiry::historyOn(StorageClass storageClass) {
+  return storageClass == StorageClass::SSD ? onSsds_ : onHdds_;
 }
 
-uint64_t Expiry::bytesLacking(uint64_t bytesExpected) {
-  auto held = queries_.past().sums().bytes;
+uint64_t Expiry::bytesHeld(StorageClass storageClass) {
+  if (storageClass == StorageClass::ANY) return queries_.past().sums().bytes;
+  return historyOn(storageClass).bytes();
+}
+
+bool Expiry::isFull(StorageClass storageClass) {
+  if (!cluster_.isFull(storageClass)) return false;
+  if (storageClass == StorageClass::ANY) return true;
+  auto store = queries_.store();
+  auto namesIt = [storageClass](auto policy) { return policy.storageClass == storageClass; };
+  return std::ranges::any_of(meta::policiesInUse(store), namesIt) ||
+         cluster_.isFull(otherClass(storageClass));
+}
+
+uint64_t Expiry::bytesLacking(StorageClass storageClass, uint64_t bytesExpected) {
+  auto held = bytesHeld(storageClass);
   if (held == 0) return 0;
-  auto space = cluster_.space(kDefaultPool);
+  auto space = cluster_.classSpace(storageClass);
   if (!space.settled) return 0;
   space.bytesFree += bytesExpected;
   bool isShort =
       space.bytesFree < space.bytes / kShortShare && held > space.bytesFree / kUsefulShare;
   if (isShort) return space.bytes / kWantedShare - space.bytesFree;
   // Stores of unequal size: the room that is left may lie on one alone.
-  return isFull() && bytesExpected == 0 ? std::max<uint64_t>(held / kWantedShare, kBlockBytes) : 0;
+  if (bytesExpected != 0 || !isFull(storageClass)) return 0;
+  return std::max<uint64_t>(held / kWantedShare, kBlockBytes);
 }
 
-Task<bool> Expiry::removedDataSuffices() {
+Task<bool> Expiry::removedDataSuffices(StorageClass storageClass) {
   // Otherwise one user's truncations would push out the history of others. The estimate may be far
   // too high, so blocked writers do not wait for it long.
-  if (bytesLacking() == 0) co_return true;
-  if (bytesLacking(bytesOfRemoved_() + cluster_.space(kDefaultPool).bytesJustDeleted) != 0)
-    co_return false;
+  if (bytesLacking(storageClass) == 0) co_return true;
+  auto removed = bytesOfRemoved_() + cluster_.classSpace(storageClass).bytesJustDeleted;
+  if (bytesLacking(storageClass, removed) != 0) co_return false;
   auto untilMs = env_.clock.bootMs() + kFreedWithinMs;
-  while (isFull() && env_.clock.bootMs() < untilMs)
+  while (isFull(storageClass) && env_.clock.bootMs() < untilMs)
     co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
-  co_return !isFull();
+  co_return !isFull(storageClass);
 }
 
-Task<void> Expiry::makeRoom(uint64_t bytes) {
-  bytesBeforeFreeing_ = queries_.past().sums().bytes;
-  KJ_DEFER(bytesBeforeFreeing_ = 0);
+Task<bool> Expiry::makeRoom(StorageClass storageClass, uint64_t bytes) {
+  bool isOfClass = storageClass != StorageClass::ANY;
+  bytesBeforeFreeing_ = {{StorageClass::ANY, queries_.past().sums().bytes},
+                         {storageClass, bytesHeld(storageClass)}};
+  KJ_DEFER(bytesBeforeFreeing_.clear());
   if (choosesConsumers()) {
-    auto shares = co_await measure(HistoryCost::DATA);
+    auto shares = isOfClass ? historyOn(storageClass).shares() : HistoryShares();
+    if (!isOfClass) shares = co_await measure(HistoryCost::DATA);
     auto cuts = takeFromLargest(shares, bytes, kSparedBytes);
-    if (cuts.empty() && isFull() && !isFreeing()) cuts = takeFromLargest(shares, bytes, 0);
-    co_await dropShares(HistoryCost::DATA, kj::mv(cuts));
+    if (cuts.empty() && isFull(storageClass) && !isFreeing())
+      cuts = takeFromLargest(shares, bytes, 0);
+    if (isOfClass && cuts.empty()) co_return false;  // the other class need not wait
+    co_await dropShares(HistoryCost::DATA, kj::mv(cuts), storageClass);
+    if (isOfClass) {
+      historyOn(storageClass).forget();
+      co_await historyOn(storageClass).refresh();
+    }
   } else {
     co_await dropOldest(bytes);
   }
   // No more goes before the stores have told what this has brought.
   auto began = env_.clock.bootMs();
+  auto isAnyFull = [&]() {
+    return isFull(storageClass) || (isOfClass && isFull(otherClass(storageClass)));
+  };
   while (isFreeing() &&
-         env_.clock.bootMs() < began + kFreedWithinMs + (isFull() ? 0 : kReclaimGraceMs))
+         env_.clock.bootMs() < began + kFreedWithinMs + (isAnyFull() ? 0 : kReclaimGraceMs))
     co_await pause();
   co_await pause();
+  co_return true;
 }
 
 Task<void> Expiry::dropOldest(uint64_t bytes) {
@@ -156,18 +206,20 @@ Task<HistoryShares> Expiry::measure(HistoryCost cost) {
   HistoryShares shares;
   for (bool inGrace : {true, false}) {
     for (HistoryScan scan(queries_.store(), cost, inGrace); !scan.done();) {
-      for (auto& entry : scan.next(queries_.store())) shares[entry.consumer] += entry.bytes;
+      for (auto& entry : scan.next(queries_.store(), cluster_.view()))
+        shares[entry.consumer] += entry.bytes;
       co_await yield();
     }
   }
   co_return kj::mv(shares);
 }
 
-Task<void> Expiry::dropShares(HistoryCost cost, HistoryShares cuts) {
+Task<void> Expiry::dropShares(HistoryCost cost, HistoryShares cuts, StorageClass storageClass) {
   for (bool inGrace : {true, false}) {
-    for (HistoryScan scan(queries_.store(), cost, inGrace); !scan.done() && totalOf(cuts) != 0;) {
+    HistoryScan scan(queries_.store(), cost, inGrace, storageClass);
+    while (!scan.done() && totalOf(cuts) != 0) {
       std::vector<HistoryScan::Entry> chosen;
-      for (auto& entry : scan.next(queries_.store())) {
+      for (auto& entry : scan.next(queries_.store(), cluster_.view())) {
         auto cut = cuts.find(entry.consumer);
         if (cut == cuts.end() || cut->second == 0) continue;
         entry.bytes = std::min(entry.bytes, cut->second);
@@ -205,8 +257,10 @@ Task<bool> Expiry::expire(ExpiryClock::Reading now, uint64_t bytes,
   co_return outcome->getRoot<schema::Outcome>().getCount() != 0;
 }
 
-uint64_t Expiry::bytesThatGiveWay() {
-  return std::max(queries_.past().sums().bytes, bytesBeforeFreeing_);
+uint64_t Expiry::bytesThatGiveWay(StorageClass storageClass) {
+  auto before = bytesBeforeFreeing_.find(storageClass);
+  return std::max(bytesHeld(storageClass),
+                  before == bytesBeforeFreeing_.end() ? 0 : before->second);
 }
 
 std::vector<HealthSentence> Expiry::health() {
@@ -223,8 +277,8 @@ std::vector<HealthSentence> Expiry::health() {
   all.push_back({false, "PAST_CUT_SHORT",
                  "deleted files and old versions were dropped early, for lack of space",
                  "history does not reach as far back as `dfs keep` says",
-                 "that happens whenever less than a tenth of the space is free, or a quota's "
-                 "history has too much metadata; this notice stays for a day",
+                 "that happens whenever less than a tenth of the space, or of a class, is free, or "
+                 "a quota's history has too much metadata; this notice stays for a day",
                  "add a store, or keep less: `dfs keep DIR --days N`", 0, true, crowded});
   return all;
 }

@@ -1,13 +1,14 @@
 #pragma once
-// Expires history: when its retention is over, and sooner if space is short (P4).
+// Expires history: when its retention is over, and sooner if space is short (P4), on each class of
+// stores by itself (J8).
 //
 // Thread: the loop's. Owner: FreeSpace, which runs it after the grace period.
 // Invariant: in a cluster without a past it proposes nothing: an older program could not read that in the log.
 
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/proposer.h"
+#include "nameserver/session/space/class_history.h"
 #include "nameserver/session/space/expiry_clock.h"
-#include "nameserver/session/space/history_shares.h"
 
 #include <functional>
 
@@ -26,8 +27,9 @@ class Expiry {
         clock_(env.clock, queries) {}
   KJ_DISALLOW_COPY(Expiry);
 
-  Task<void> run();             // for ever
-  uint64_t bytesThatGiveWay();  // with those that the stores are yet to free
+  Task<void> run();  // for ever
+  uint64_t bytesThatGiveWay(StorageClass storageClass = StorageClass::ANY);
+  // To writers on that class, with those that the stores are yet to free.
   std::vector<HealthSentence> health();
 
  private:
@@ -36,13 +38,17 @@ class Expiry {
   Task<void> limitMetadata();
   bool choosesConsumers();
   bool isFreeing();
-  bool isFull();
-  uint64_t bytesLacking(uint64_t bytesExpected = 0);
-  Task<bool> removedDataSuffices();
-  Task<void> makeRoom(uint64_t bytes);
+  Task<void> relieve(StorageClass storageClass);
+  ClassHistory& historyOn(StorageClass storageClass);  // REQUIRES: not ANY
+  uint64_t bytesHeld(StorageClass storageClass);
+  bool isFull(StorageClass storageClass);  // so that writes fail, and do not just spill
+  uint64_t bytesLacking(StorageClass storageClass, uint64_t bytesExpected = 0);
+  Task<bool> removedDataSuffices(StorageClass storageClass);
+  Task<bool> makeRoom(StorageClass storageClass, uint64_t bytes);  // false: there is nothing to try
   Task<void> dropOldest(uint64_t bytes);
   Task<HistoryShares> measure(HistoryCost cost);
-  Task<void> dropShares(HistoryCost cost, HistoryShares cuts);
+  Task<void> dropShares(HistoryCost cost, HistoryShares cuts,
+                        StorageClass storageClass = StorageClass::ANY);
   Task<bool> expire(ExpiryClock::Reading now, uint64_t bytes,
                     std::vector<HistoryScan::Entry> chosen);
   // False: nothing went.
@@ -56,7 +62,9 @@ class Expiry {
   std::function<uint64_t()> bytesOfRemoved_;  // an upper bound of what is about to be freed
   Proposer proposer_;
   ExpiryClock clock_;
-  uint64_t bytesBeforeFreeing_ = 0;
+  ClassHistory onSsds_{env_.clock, queries_, cluster_, StorageClass::SSD};
+  ClassHistory onHdds_{env_.clock, queries_, cluster_, StorageClass::HDD};
+  std::map<StorageClass, uint64_t> bytesBeforeFreeing_;  // during makeRoom()
   uint64_t nextByAgeMs_ = 0;
   uint64_t nextMeasureMs_ = 0;
   uint64_t measuredUpTo_ = 0;  // PastSums::last

@@ -1,5 +1,6 @@
 #include "nameserver/session/space/free_space.h"
 
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/snapshot_table.h"
 
 namespace dfs {
@@ -25,13 +26,13 @@ Task<void> FreeSpace::expireHistory() {
 uint64_t FreeSpace::bytesOfRemoved() {
   auto store = queries_.store();
   if (!queries_.trims(InodeId(), 1).empty() || meta::uncollectedSnapshot(store) != 0)
-    return cluster_.space(kDefaultPool).bytes;
+    return cluster_.space(StoragePolicy()).bytes;
   return queries_.counts().reclaimBlocks * kBlockBytes + tails_.bytesExpected() +
          reaper_.bytesExpected();
 }
 
 uint64_t FreeSpace::bytesReclaimable() {
-  auto space = cluster_.space(kDefaultPool);
+  auto space = cluster_.space(StoragePolicy());
   return std::min(meter_.reclaimable(expiry_.bytesThatGiveWay()),
                   space.bytes - std::min(space.bytes, space.bytesFree));
 }
@@ -41,13 +42,19 @@ Task<Errno> FreeSpace::statfs(CallOrigin caller, Rpc::StatfsParams::Reader param
   constexpr uint64_t kInodesMax = uint64_t(1) << 40;
   co_await grace_.admit(caller);
   co_await replicator_.confirm();
-  auto space = cluster_.space(kDefaultPool);
+  auto store = queries_.store();
+  auto policy = fromWire(params.getPolicy());
+  if (!policy.isValid()) co_return Errno::INVAL;
+  if (policy.isDefault()) policy = meta::policyOf(store, InodeId(params.getIno()));
+  auto space = cluster_.space(policy);
   if (!space.settled) co_return Errno::AGAIN;
   auto counts = queries_.counts();
   auto stat = results.initStat();
+  if (!policy.isDefault()) toWire(policy, stat.initPolicy());
   stat.setBytes(space.bytes);
   stat.setBytesFree(space.bytesFree);
-  stat.setBytesPast(expiry_.bytesThatGiveWay() + bytesOfRemoved() + space.bytesJustDeleted);
+  stat.setBytesPast(expiry_.bytesThatGiveWay(policy.storageClass) + bytesOfRemoved() +
+                    space.bytesJustDeleted);
   stat.setInodes(kInodesMax);
   stat.setInodesFree(kInodesMax - std::min(kInodesMax, counts.inodes));
   stat.setNameBytesMax(kNameBytesMax);

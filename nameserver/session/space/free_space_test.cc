@@ -21,7 +21,7 @@ TEST(FreeSpace, StatfsCombinesTheStoresSpaceWithTheMetadatasCounts) {
   auto results = r.make<Rpc::StatfsResults>();
   ASSERT_EQ(r.finish(r.space.statfs(r.connect(r.a), {}, results)), Errno::OK);
   auto stat = results.getStat();
-  EXPECT_EQ(stat.getBytesFree(), r.cluster.space(kDefaultPool).bytesFree);
+  EXPECT_EQ(stat.getBytesFree(), r.cluster.space({}).bytesFree);
   EXPECT_EQ(stat.getBytesPast(), 0U);
   EXPECT_EQ(stat.getInodes() - stat.getInodesFree(), 2U);
 }

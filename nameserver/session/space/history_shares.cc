@@ -1,6 +1,7 @@
 #include "nameserver/session/space/history_shares.h"
 
 #include "common/base/limits.h"
+#include "nameserver/blocks/chain_class.h"
 #include "nameserver/meta/ancestors.h"
 #include "nameserver/meta/history_usage.h"
 #include "nameserver/meta/quota.h"
@@ -12,6 +13,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kHistoryMetadataBytesMin = 16U << 20;  // that a quota may have
+constexpr size_t kHistoryRowsPerStep = 4096;
 
 InodeId quotaOver(meta::Store& store, InodeId directory) {
   // Unlike meta::quotasOver(), also of removed directories.
@@ -61,22 +63,33 @@ std::map<HistoryConsumer, HistoryShares> groupByQuota(const HistoryShares& share
 
 }  // namespace
 
-HistoryScan::HistoryScan(meta::Store store, HistoryCost cost, bool inGrace)
-    : cost_(cost), left_(store.past().entries) {
+HistoryScan::HistoryScan(meta::Store store, HistoryCost cost, bool inGrace,
+                         StorageClass storageClass, uint64_t after)
+    : cost_(cost), class_(storageClass), left_(store.past().entries) {
   for (uint64_t queue = inGrace ? meta::kGraceQueue : 0;; ++queue) {
     auto at = store.from(meta::Table::EXPIRY, meta::key(queue));
     if (!at->valid()) break;
     queue = meta::keyNumber(at->key(), 0);
     if (!inGrace && queue >= meta::kGraceQueue) break;
+    if (after != 0) at = store.from(meta::Table::EXPIRY, meta::key(queue, after + 1, 0));
+    if (!meta::hasPrefix(*at, meta::key(queue))) continue;
     heads_.emplace(meta::keyNumber(at->key(), 1), meta::keyNumber(at->key(), 2), queue);
   }
 }
 
-std::vector<HistoryScan::Entry> HistoryScan::next(meta::Store store) {
+std::vector<HistoryScan::Entry> HistoryScan::next(meta::Store store, const View& view) {
   std::vector<Entry> entries;
   std::map<InodeId, InodeId> quotas;  // by directory
   meta::WalkBudget budget;
-  while (!done() && entries.size() < kPastPerCommandMax && !budget.isSpent()) {
+  size_t rowsLeft = kHistoryRowsPerStep, skipped = 0;
+  while (!done() && entries.size() + skipped < kPastPerCommandMax && !budget.isSpent() &&
+         rowsLeft != 0) {
+    if (unfinished_) {
+      auto before = entries.size();
+      readRows(store, view, rowsLeft, entries);
+      skipped += entries.size() == before;
+      continue;
+    }
     auto [until, ino, queue] = heads_.extract(heads_.begin()).value();
     auto at = store.from(meta::Table::EXPIRY, meta::key(queue, until, ino + 1));
     if (meta::hasPrefix(*at, meta::key(queue)))
@@ -88,10 +101,36 @@ std::vector<HistoryScan::Entry> HistoryScan::next(meta::Store store) {
     if (isNew) quota->second = quotaOver(store, quota->first);
     budget.spend(store, quota->first);
     auto inode = meta::heldInode(store, item->ino);
-    entries.push_back(
-        {item->ino, until, {quota->second, inode.uid}, costOf(store, *item, inode, cost_)});
+    Entry entry{item->ino, until, {quota->second, inode.uid}, 0};
+    if (class_ == StorageClass::ANY) {
+      entry.bytes = costOf(store, *item, inode, cost_);
+      entries.push_back(entry);
+    } else if (inode.nlink != 0 || meta::firstPast(store, item->ino)) {
+      ++skipped;  // its versions, which may be on the other class, are found through it
+    } else if (inode.allocated == 0 && item->cookie == meta::kCookieHead &&
+               store.anyInode(item->of).orDefault(meta::Inode()).nlink == 0) {
+      entries.push_back(entry);  // an empty version, which would keep its deleted file
+    } else {
+      unfinished_ = Unfinished{entry, meta::freesInode(store, *item, inode)};
+    }
   }
   return entries;
+}
+
+void HistoryScan::readRows(meta::Store& store, const View& view, size_t& rowsLeft,
+                           std::vector<Entry>& into) {
+  auto& [entry, freesInode, nextRow] = *unfinished_;
+  auto at = store.from(meta::Table::ROW, meta::key(entry.ino.value, nextRow));
+  for (; meta::hasPrefix(*at, meta::key(entry.ino.value)); at->next(), --rowsLeft) {
+    nextRow = meta::keyNumber(at->key(), 1);
+    if (rowsLeft == 0) return;
+    auto row = meta::RowRecord::decode(at->value());
+    if (takesSpaceOn(view, row.block.chain(), class_)) entry.bytes += row.holes.allocated(row.end);
+  }
+  // A file's earlier names free nothing, but must go too.
+  if (entry.bytes != 0)
+    into.push_back({entry.ino, entry.until, entry.consumer, freesInode ? entry.bytes : 0});
+  unfinished_.reset();
 }
 
 uint64_t totalOf(const HistoryShares& shares) {

@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: a coroutine of Expiry. Memory grows with the number of consumers and
 // retention rules, not with that of entries.
 
+#include "common/cluster/view.h"
 #include "nameserver/meta/past.h"
 
 #include <set>
@@ -32,12 +33,24 @@ class HistoryScan {
     HistoryConsumer consumer;
     uint64_t bytes;
   };
-  HistoryScan(meta::Store store, HistoryCost cost, bool inGrace);
-  bool done() const { return heads_.empty(); }
-  std::vector<Entry> next(meta::Store store);  // at most kPastPerCommandMax
+  HistoryScan(meta::Store store, HistoryCost cost, bool inGrace,
+              StorageClass storageClass = StorageClass::ANY, uint64_t after = 0);
+  // With a class, only the entries whose removal helps it, each with its bytes there (J8).
+  // after: only those that have ended later.
+  bool done() const { return heads_.empty() && !unfinished_; }
+  std::vector<Entry> next(meta::Store store, const View& view);  // at most kPastPerCommandMax
 
  private:
+  struct Unfinished {
+    Entry entry;
+    bool freesInode;
+    uint64_t nextRow = 0;
+  };
+  void readRows(meta::Store& store, const View& view, size_t& rowsLeft, std::vector<Entry>& into);
+
   const HistoryCost cost_;
+  const StorageClass class_;
+  std::optional<Unfinished> unfinished_;  // a file whose rows are being read
   uint64_t left_;  // so that new entries cannot prolong the scan for ever
   std::set<std::tuple<uint64_t, uint64_t, uint64_t>> heads_;  // until, inode, queue
 };

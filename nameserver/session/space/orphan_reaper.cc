@@ -68,16 +68,18 @@ Task<bool> OrphanReaper::reapSome() {
 }
 
 OrphanReaper::Inodes OrphanReaper::candidatesAmong(Inodes orphans) {
-  auto space = cluster_.space(kDefaultPool);
+  uint64_t bytesFree = UINT64_MAX;  // on the fullest class (J8)
+  for (auto storageClass : cluster_.separateClasses())
+    bytesFree = std::min(bytesFree, cluster_.classSpace(storageClass).bytesFree);
   std::erase_if(orphans,
-                [&](InodeId ino) { return pins_.isPinned(ino) || !isWrittenBack(ino, space); });
+                [&](InodeId ino) { return pins_.isPinned(ino) || !isWrittenBack(ino, bytesFree); });
   // The creator of an O_TMPFILE would disclaim it if the reply has not reached it yet.
   auto unacknowledged = queries_.unheardOf(orphans);
   std::erase_if(orphans, [&](InodeId ino) { return unacknowledged.contains(ino); });
   return orphans;
 }
 
-bool OrphanReaper::isWrittenBack(InodeId ino, const Space& space) {
+bool OrphanReaper::isWrittenBack(InodeId ino, uint64_t bytesFree) {
   // The history wants the dirty data that the writer would discard. Other orphans do not wait.
   if (auto known = writeBacks_.find(ino); known != writeBacks_.end()) {
     return known->second.done && writeBacks_.erase(ino) != 0;
@@ -88,7 +90,7 @@ bool OrphanReaper::isWrittenBack(InodeId ino, const Space& space) {
   // The writer commits soon anyway (Y4), and a recall would double the cost of an unlink. It is
   // worth that only if others are waiting for space.
   auto written =
-      space.bytesFree < kHeadroomBytes
+      bytesFree < kHeadroomBytes
           ? kj::Promise<void>(leases_.recall(ino))
           : env_.clock.timer().afterDelay((kPublishAfterMs + kReapIntervalMs) * kj::MILLISECONDS);
   auto& writeBack = writeBacks_[ino];

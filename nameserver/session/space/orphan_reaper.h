@@ -31,7 +31,7 @@ class OrphanReaper final : private SessionObserver {
   void sessionFenced(SessionId id, bool) override { retryAtMs_.erase(id); }
   Task<bool> reapSome();  // true: there may be more at once
   Inodes candidatesAmong(Inodes orphans);
-  bool isWrittenBack(InodeId ino, const Space& space);
+  bool isWrittenBack(InodeId ino, uint64_t bytesFree);
   // Arguments outlive these tasks. They add to `used`.
   // False: a session did not answer, or reattached meanwhile.
   Task<bool> askAll(const Inodes& inos, std::set<InodeId>& used);

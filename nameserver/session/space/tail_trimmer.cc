@@ -1,5 +1,6 @@
 #include "nameserver/session/space/tail_trimmer.h"
 
+#include "nameserver/blocks/chain_class.h"
 #include "nameserver/meta/block_references.h"
 
 namespace dfs {
@@ -20,9 +21,19 @@ kj::Promise<void> TailTrimmer::pause(uint64_t ms) {
   return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
 }
 
-bool TailTrimmer::isShortOfSpace() {
-  auto space = cluster_.space(kDefaultPool);
-  return space.settled && space.bytesFree < space.bytes / kTailsUrgentShare;
+TailTrimmer::Classes TailTrimmer::shortClasses() {
+  auto classes = cluster_.separateClasses();
+  std::erase_if(classes, [this](StorageClass storageClass) {
+    auto space = cluster_.classSpace(storageClass);
+    return !space.settled || space.bytesFree >= space.bytes / kTailsUrgentShare;
+  });
+  return classes;
+}
+
+bool TailTrimmer::liesOn(BlockId block, const Classes& classes) {
+  return std::ranges::any_of(classes, [&](StorageClass storageClass) {
+    return takesSpaceOn(cluster_.view(), block.chain(), storageClass);
+  });
 }
 
 uint64_t TailTrimmer::bytesExpected() {
@@ -77,7 +88,7 @@ kj::Promise<void> TailTrimmer::visit(const ScanPage& page) {
 Task<bool> TailTrimmer::trimSome() {
   std::erase_if(recalls_, [this](auto& one) { return !recalling_.contains(one.first); });
   if (tails_.empty()) co_return false;
-  bool isUrgent = isShortOfSpace();
+  auto urgent = shortClasses();
   auto store = queries_.store();
   std::vector<BlockId> unleased;
   auto at = tails_.upper_bound(trimCursor_);
@@ -92,11 +103,12 @@ Task<bool> TailTrimmer::trimSome() {
     }
     ++at;
     tail.bytes = tail.formerLength - references.length;
-    bool isDue = now() >= tail.sinceMs + kReclaimGraceMs || (isUrgent && tail.truncated);
+    bool isDue =
+        now() >= tail.sinceMs + kReclaimGraceMs || (tail.truncated && liesOn(block, urgent));
     if (!isDue || now() < tail.retryMs || recalls_.contains(block)) continue;
     if (!leases_.holder(references.writable)) {
       unleased.push_back(block);
-    } else if (recalls_.size() < kTailRecallsMax && mayRecall(references.writable)) {
+    } else if (recalls_.size() < kTailRecallsMax && mayRecall(block, references.writable)) {
       kj::Promise<void> recall = recallAndTrim(block, references.writable);
       recalls_.emplace(block, recall.eagerlyEvaluate(nullptr));
     }
@@ -109,24 +121,25 @@ Task<bool> TailTrimmer::trimSome() {
   co_return more;
 }
 
-bool TailTrimmer::mayRecall(InodeId ino) {
+bool TailTrimmer::mayRecall(BlockId block, InodeId ino) {
   // Waiting for an unreachable holder evicts it (S2), which only a lack of space justifies.
   auto holder = sessions_.find(leases_.holder(ino));
-  return holder == nullptr || now() - holder->heardMs < kHolderSilentMs || isShortOfSpace();
+  return holder == nullptr || now() - holder->heardMs < kHolderSilentMs ||
+         liesOn(block, shortClasses());
 }
 
-Task<void> TailTrimmer::untilSilent(InodeId ino) {
+Task<void> TailTrimmer::untilSilent(BlockId block, InodeId ino) {
   do {
     co_await pause(kHolderSilentMs);
-  } while (mayRecall(ino));
+  } while (mayRecall(block, ino));
 }
 
 Task<void> TailTrimmer::recallAndTrim(BlockId block, InodeId ino) {
   // The hold keeps a busy writer from changing the block again before each attempt.
   recalling_.insert(block);
   KJ_DEFER(recalling_.erase(block));
-  auto givenUp =
-      kj::Promise<void>(untilSilent(ino)).then([]() { return kj::Own<LeaseTable::Hold>(); });
+  kj::Promise<void> silent = untilSilent(block, ino);
+  auto givenUp = silent.then([]() { return kj::Own<LeaseTable::Hold>(); });
   auto hold = co_await leases_.use(ino, SessionId()).exclusiveJoin(kj::mv(givenUp));
   if (hold.get() != nullptr) co_await trimOrPostpone(block);
 }

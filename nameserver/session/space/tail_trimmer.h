@@ -40,6 +40,7 @@ class TailTrimmer final : public BlockVisitor, private SessionObserver {
   // One bounded step; true: there is more. REQUIRES: the holders of leases are known (S5).
 
  private:
+  using Classes = std::vector<StorageClass>;
   struct Tail {
     uint32_t formerLength = 0;
     bool truncated = false;  // otherwise a holder may be about to commit it
@@ -51,9 +52,10 @@ class TailTrimmer final : public BlockVisitor, private SessionObserver {
   void sessionFenced(SessionId id, bool clean) override;
   void rescan() { wantsScan_ = true; }  // tails may exist that no write to the metadata has shown
   void add(BlockId block, uint32_t formerLength, bool truncated);
-  bool isShortOfSpace();
-  bool mayRecall(InodeId ino);
-  Task<void> untilSilent(InodeId ino);
+  Classes shortClasses();  // of space (J8)
+  bool liesOn(BlockId block, const Classes& classes);
+  bool mayRecall(BlockId block, InodeId ino);
+  Task<void> untilSilent(BlockId block, InodeId ino);
   Task<void> recallAndTrim(BlockId block, InodeId ino);
   Task<void> trimOrPostpone(BlockId block);
   Task<Errno> trim(BlockId block);

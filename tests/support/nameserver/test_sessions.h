@@ -109,9 +109,16 @@ class FakeCluster final : public dfs::Cluster {
   PolicyOutlook outlook(StoragePolicy policy) override {
     return {.replicas = policy.replicas, .obstacle = obstacle};
   }
-  std::vector<StorageClass> separateClasses() override { return {StorageClass::ANY}; }
-  Space classSpace(StorageClass) override { return space({}); }
-  bool isFull(StorageClass) override { return !hasRoom; }
+  std::vector<StorageClass> separateClasses() override {
+    if (classes.empty()) return {StorageClass::ANY};
+    return {StorageClass::SSD, StorageClass::HDD};
+  }
+  Space classSpace(StorageClass one) override {
+    return classes.contains(one) ? classes.at(one) : space({});
+  }
+  bool isFull(StorageClass one) override {
+    return classes.contains(one) ? classes.at(one).bytesFree == 0 : !hasRoom;
+  }
   std::vector<HealthSentence> health() override { return {}; }
   std::vector<NodeStatus> nodes() override { return {}; }
   kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
@@ -127,6 +134,7 @@ class FakeCluster final : public dfs::Cluster {
   bool paused = false;
   size_t spaceQueries = 0;
   bool hasRoom = false;
+  std::map<StorageClass, Space> classes;  // of both, or empty
   std::string obstacle;
   std::vector<std::pair<StoragePolicy, FileSize>> placed;
 
