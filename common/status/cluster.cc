@@ -271,8 +271,10 @@ void fields(auto& io, Is<ClassSpace> auto& s) {
   io("hosts", s.hosts);
   io("bytes", s.bytes);
   io("bytesFree", s.bytesFree);
+  io("bytesReclaimable", s.bytesReclaimable);
   io("separate", s.separate);
   io("full", s.full);
+  io("required", s.required);
 }
 
 void fields(auto& io, Is<Policy> auto& s) {
@@ -281,6 +283,7 @@ void fields(auto& io, Is<Policy> auto& s) {
   io("replicas", s.replicas);
   io("misplacedBytes", s.misplacedBytes);
   io("underReplicatedBytes", s.underReplicatedBytes);
+  io("default", s.isDefault);
 }
 
 void fields(auto& io, Is<Policies> auto& s) {

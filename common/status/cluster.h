@@ -150,14 +150,17 @@ struct ClassSpace {
   std::string name;  // "ssd" or "hdd"
   uint64_t stores = 0, hosts = 0;
   uint64_t bytes = 0, bytesFree = 0;  // for file data, at the cluster's replica count
+  uint64_t bytesReclaimable = 0;      // used, but history would give them up
   bool separate = false;              // it fills up independently of the other class (J8)
   bool full = false;                  // only then: one of its pools takes no new block
+  bool required = false;              // by a policy, whose writes fail while it is full
 };
 
 struct Policy {
   std::string path, storageClass;  // "auto", "ssd" or "hdd"
   uint32_t replicas = 0;           // 0: the cluster's count
   uint64_t misplacedBytes = 0, underReplicatedBytes = 0;
+  bool isDefault = false;  // it stands for the files under no policy
 };
 
 struct Policies {

@@ -21,7 +21,8 @@ std::string indented(const std::string& json) {
 
 TEST(StatusJson, ALeadersStatusRoundTrips) {
   auto json = R"({"schema": 1, "version": "1.2",
-    "cluster": {"uuid": "01234567-89ab-cdef-0123-456789abcdef", "replicas": 0, "effectiveReplicas": 2, "blockBytes": 4, "names": "delayed"},
+    "cluster": {"uuid": "01234567-89ab-cdef-0123-456789abcdef", "replicas": 0, "effectiveReplicas": 2, "blockBytes": 4, "names": "delayed",
+      "usesClasses": true},
     "ready": true,
     "health": {"state": "warn", "issues": [
       {"code": "C", "critical": true, "what": "w", "effect": "e", "since": "s", "doing": "d", "advice": "a"}], "notices": []},
@@ -38,8 +39,12 @@ TEST(StatusJson, ALeadersStatusRoundTrips) {
                   "write": {"bytes": 6, "requests": 7, "totalUs": 8}},
       "moving": {"chains": 1, "bytes": 2, "percent": 0, "secondsLeft": null, "stuckChains": 3, "reason": "r", "text": "t"},
       "scrub": {"periodSec": 1, "began": "b", "blocksRead": 2, "blocks": 3, "hurried": true, "lastEnded": null, "mended": 4},
-      "format": 5, "blocksToConvert": 6}],
+      "format": 5, "blocksToConvert": 6, "class": "ssd"}],
     "chains": {"total": 6, "full": 1, "degraded": 2, "waiting": 3}, "view": 9, "space": {"bytes": 2, "bytesFree": 1},
+    "classes": [{"class": "ssd", "stores": 1, "hosts": 2, "bytes": 3, "bytesFree": 4, "bytesReclaimable": 5, "separate": true, "full": false,
+                 "required": true}],
+    "policies": {"count": 1, "misplacedBytes": 2, "underReplicatedBytes": 3, "scanned": true, "directories": [
+      {"path": "/p", "class": "auto", "replicas": 1, "misplacedBytes": 2, "underReplicatedBytes": 3, "default": false}]},
     "sessions": [{"id": 1, "host": "h", "what": "w", "silentMs": 2, "attached": true, "state": "live", "leases": 3, "pins": 4, "locks": 5}],
     "counts": {"inodes": 1, "orphans": 2, "reclaimBlocks": 3, "damagedFiles": 4, "badBlocks": 5, "lostBlocks": 6},
     "past": {"begun": true, "days": 1, "rules": 2, "entries": 3, "bytes": 4},

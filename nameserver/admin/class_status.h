@@ -1,18 +1,24 @@
 #pragma once
-// The storage classes in the leader's status and metrics (J8).
+// The storage classes and policies in the leader's status and metrics (J8).
 //
 // Thread: the loop's.
 
 #include "common/program/metrics.h"
 #include "common/status/cluster.h"
+#include "nameserver/blocks/old_data_meter.h"
 #include "nameserver/cluster/cluster.h"
+#include "nameserver/session/sessions.h"
 
 namespace dfs {
 
-std::vector<status::ClassSpace> describeClasses(Cluster& cluster, const Space& whole);
+std::vector<status::ClassSpace> describeClasses(Cluster& cluster, Queries& queries,
+                                                const OldDataMeter& meter, const Space& whole);
 // whole: the space of the default policy.
 
 void addClassMetrics(const std::vector<status::ClassSpace>& classes, MetricsWriter& out);
 // Nothing unless there are stores of both.
+
+std::optional<status::Policies> describePolicies(const PolicySummary& summary);
+void addPolicyMetrics(const PolicySummary& summary, MetricsWriter& out);  // totals only
 
 }  // namespace dfs

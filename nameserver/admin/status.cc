@@ -325,7 +325,8 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
           .space = {.bytes = space.bytes,
                     .bytesFree = space.bytesFree,
                     .bytesReclaimable = sessions_.bytesReclaimable()},
-          .classes = describeClasses(cluster_, space),
+          .classes = describeClasses(cluster_, queries_, sessions_.oldData(), space),
+          .policies = describePolicies(sessions_.policySummary()),
           .sessions = describeSessions(sessions_),
           .counts = status::Counts{.inodes = counts.inodes,
                                    .orphans = counts.orphans,
@@ -422,7 +423,8 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_backup_bytes", "Size of the last backup that this server wrote",
         backup.bytes);
   upkeepMetrics(out, backup, blocks_.scanner.counters());
-  addClassMetrics(describeClasses(cluster_, space), out);
+  addClassMetrics(describeClasses(cluster_, queries_, sessions_.oldData(), space), out);
+  addPolicyMetrics(sessions_.policySummary(), out);
   latencyMetrics(out, cluster_);
   offsiteMetrics(out, sessions_.offsiteSummary());
   addQuotaMetrics(sessions_, out);

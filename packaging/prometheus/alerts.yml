@@ -95,6 +95,30 @@ groups:
         annotations:
           summary: Less than 5 % of the space is free or held by history.
           runbook_url: docs/operations.md#when-disks-are-full
+      - alert: DfsClassSpaceLow
+        expr: >-
+          min without (instance) (
+            (dfs_nameserver_class_space_free_bytes + dfs_nameserver_class_space_reclaimable_bytes)
+            / dfs_nameserver_class_space_bytes) < 0.15
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Less than 15 % of the {{ $labels.class }} space is free or held by history.
+          runbook_url: docs/operations.md#when-disks-are-full
+      - alert: DfsClassFull
+        expr: max without (instance) (dfs_nameserver_class_full * dfs_nameserver_class_required) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The {{ $labels.class }} stores are full, so writes fail where a policy names them.
+          runbook_url: docs/operations.md#when-disks-are-full
+      - alert: DfsPolicyNotMet
+        expr: max without (instance) (dfs_nameserver_policy_under_replicated_bytes) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Some data has fewer replicas than its policy asks for; run dfs policy ls.
+          runbook_url: docs/operations.md#alerts
       - alert: DfsBackupStale
         expr: time() - max without (instance) (dfs_nameserver_backup_time_seconds) > 2 * 86400
         for: 30m

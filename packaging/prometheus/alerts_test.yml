@@ -138,3 +138,29 @@ tests:
         exp_alerts:
           - exp_labels: {job: dfs, path: /home/ann, severity: warning}
             exp_annotations: {summary: /home/ann uses 95 % or more of its quota., runbook_url: "docs/operations.md#alerts"}
+  - interval: 1m
+    input_series:
+      - {series: 'dfs_nameserver_class_space_free_bytes{job="dfs", instance="a", class="ssd"}', values: 16+0x40 14+0x40}
+      - {series: 'dfs_nameserver_class_space_reclaimable_bytes{job="dfs", instance="a", class="ssd"}', values: 0+0x80}
+      - {series: 'dfs_nameserver_class_space_bytes{job="dfs", instance="a", class="ssd"}', values: 100+0x80}
+      - {series: 'dfs_nameserver_class_space_free_bytes{job="dfs", instance="a", class="hdd"}', values: 4+0x80}
+      - {series: 'dfs_nameserver_class_space_reclaimable_bytes{job="dfs", instance="a", class="hdd"}', values: 80+0x80}
+      - {series: 'dfs_nameserver_class_space_bytes{job="dfs", instance="a", class="hdd"}', values: 100+0x80}
+    alert_rule_test: [{alertname: DfsClassSpaceLow, eval_time: 41m}]
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="DfsClassSpaceLow", alertstate="firing"})', eval_time: 80m, exp_samples: [{value: 1}]}
+  - interval: 1m
+    input_series:
+      - {series: 'dfs_nameserver_class_full{job="dfs", instance="a", class="ssd"}', values: 0+0x40 1+0x40}
+      - {series: 'dfs_nameserver_class_required{job="dfs", instance="a", class="ssd"}', values: 1+0x80}
+      - {series: 'dfs_nameserver_class_full{job="dfs", instance="a", class="hdd"}', values: 1+0x80}
+      - {series: 'dfs_nameserver_class_required{job="dfs", instance="a", class="hdd"}', values: 0+0x80}
+    alert_rule_test: [{alertname: DfsClassFull, eval_time: 41m}]
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="DfsClassFull", alertstate="firing"})', eval_time: 80m, exp_samples: [{value: 1}]}
+  - interval: 1m
+    input_series:
+      - {series: 'dfs_nameserver_policy_under_replicated_bytes{job="dfs", instance="a"}', values: 0+0x40 4096+0x40}
+    alert_rule_test: [{alertname: DfsPolicyNotMet, eval_time: 41m}]
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="DfsPolicyNotMet", alertstate="firing"})', eval_time: 80m, exp_samples: [{value: 1}]}

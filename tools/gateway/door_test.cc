@@ -94,7 +94,9 @@ TEST(GatewayShares, EachAccountLeavesRoomForTheNext) {
 TEST(GatewayStatus, TellsNoPaths) {
   auto told = publicStatus(R"({"later": "secret", "recalls": [{"path": "secret"}],
       "sessions": [{"host": "client1", "what": "secret"}], "health": {"issues": [
-      {"code": "RECALL_WAITING", "what": "secret"}, {"what": "cannot write /a secret"}]}})",
+      {"code": "RECALL_WAITING", "what": "secret"}, {"what": "cannot write /a secret"},
+      {"code": "POLICY_NOT_MET", "what": "in /a secret, /b"}]},
+      "policies": {"count": 1, "directories": [{"path": "secret"}]}})",
                            true);
   EXPECT_EQ(told.find("secret"), told.npos) << told;
   EXPECT_NE(told.find("client1"), told.npos);

@@ -30,7 +30,39 @@ std::string latencyText(const status::Latency& latency) {
   return out.str();
 }
 
-void printStores(std::ostream& out, const std::vector<status::Store>& stores) {
+std::string misplacedText(uint64_t bytes, uint64_t underReplicatedBytes) {
+  auto text = sizeText(bytes) + " misplaced";
+  if (underReplicatedBytes == 0) return text;
+  return text + ", " + sizeText(underReplicatedBytes) + " of it with too few replicas";
+}
+
+void printClasses(std::ostream& out, const std::vector<status::ClassSpace>& classes) {
+  for (auto& one : classes) {
+    out << "  " << std::left << std::setw(7) << shown(one.name)
+        << freeText(one.bytesFree, one.bytes) << " on " << counted(one.stores, "store", "stores")
+        << (one.full ? ", full" : "") << "\n";
+  }
+}
+
+void printPolicies(std::ostream& out, const status::Policies& policies) {
+  constexpr size_t kPoliciesPrinted = 10;
+  out << "policies " << policies.count << "; " << placementText(policies) << "\n";
+  std::vector<Cells> rows;
+  auto others = policies.count;
+  for (auto& one : policies.directories) {
+    if (rows.size() == kPoliciesPrinted) break;
+    if (!one.isDefault && others != 0) --others;
+    auto replicas =
+        one.replicas == 0 ? "default replicas" : counted(one.replicas, "replica", "replicas");
+    rows.push_back({one.isDefault ? "  (no policy)" : "  " + one.path, one.storageClass, replicas});
+    if (one.misplacedBytes != 0)
+      rows.back().push_back(misplacedText(one.misplacedBytes, one.underReplicatedBytes));
+  }
+  out << tableText(std::move(rows));
+  if (others != 0) out << "  and " << others << " more: `dfs policy ls`\n";
+}
+
+void printStores(std::ostream& out, const std::vector<status::Store>& stores, bool withClasses) {
   std::vector<Cells> rows;
   for (auto& store : stores) {
     auto doing = "serves " + std::to_string(store.chains.serving) + " chains";
@@ -40,6 +72,7 @@ void printStores(std::ostream& out, const std::vector<status::Store>& stores) {
     rows.push_back({"  " + store.name, store.state.name(),
                     freeText(store.freeBytes, store.totalBytes), latencyText(store.latency),
                     doing});
+    if (withClasses) rows.back().insert(rows.back().begin() + 1, store.storageClass.value_or("?"));
   }
   out << "stores\n" << tableText(std::move(rows));
 }
@@ -145,8 +178,10 @@ void printContents(std::ostream& out, const status::Cluster& cluster) {
   auto chains = cluster.chains.value_or(status::Chains());
   auto counts = cluster.counts.value_or(status::Counts());
   out << "replicas " << replicasText(cluster.settings) << "\n"
-      << "space    " << freeText(cluster.space.bytesFree, cluster.space.bytes) << " for files\n"
-      << "chains   " << chains.total << ": " << chains.full << " full, " << chains.degraded
+      << "space    " << freeText(cluster.space.bytesFree, cluster.space.bytes) << " for files\n";
+  bool isHybrid = cluster.classes.size() > 1;
+  if (isHybrid) printClasses(out, cluster.classes);
+  out << "chains   " << chains.total << ": " << chains.full << " full, " << chains.degraded
       << " with fewer copies, " << chains.waiting << " waiting\n"
       << "data     " << counts.inodes << " inodes, " << counts.reclaimBlocks
       << " freed blocks to delete\n"
@@ -159,12 +194,20 @@ void printContents(std::ostream& out, const status::Cluster& cluster) {
   if (cluster.history) printHistory(out, *cluster.history);
   if (cluster.quotas)
     printQuotasAndSnapshots(out, *cluster.quotas, cluster.snapshots.value_or(status::Snapshots()));
+  if (cluster.policies) printPolicies(out, *cluster.policies);
   if (cluster.backup) printBackup(out, *cluster.backup);
   printOffsite(out, cluster);
-  printStores(out, cluster.stores);
+  printStores(out, cluster.stores, isHybrid);
 }
 
 }  // namespace
+
+std::string placementText(const status::Policies& policies) {
+  if (policies.misplacedBytes == 0)
+    return policies.scanned ? "no data is misplaced" : "files are being checked";
+  return (policies.scanned ? "" : "at least ") +
+         misplacedText(policies.misplacedBytes, policies.underReplicatedBytes);
+}
 
 std::string clusterText(const status::Cluster& cluster) {
   std::ostringstream out;

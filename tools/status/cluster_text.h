@@ -11,6 +11,7 @@ constexpr const char* kOnlyAFollowerAnswers =
     "only a follower answers, and it does not know the state of the stores; try again, or check "
     "the network to the leader";
 
+std::string placementText(const status::Policies& policies);  // "3.0 MiB misplaced, ..."
 std::string clusterText(const status::Cluster& cluster);
 
 }  // namespace dfs

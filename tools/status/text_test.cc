@@ -24,6 +24,28 @@ Store drainingStore() {
           .scrub = {.periodSec = 45, .blocksRead = 1, .blocks = 2}};
 }
 
+TEST(ClusterText, ShowsClassesOnlyIfThereAreTwoAndPoliciesIfThereAreAny) {
+  Cluster cluster{.stores = {{.name = "s", .state = StoreState::ONLINE, .storageClass = "ssd"}},
+                  .classes = {{.name = "ssd", .stores = 1, .bytes = 20, .full = true}}};
+  EXPECT_EQ(clusterText(cluster).find("ssd"), std::string::npos);
+  EXPECT_EQ(clusterText(cluster).find("policies"), std::string::npos);
+  cluster.classes.push_back({.name = "hdd", .stores = 2, .bytes = 90, .bytesFree = 50});
+  cluster.policies = {3, 9, 4, true, {{"/a\nb", "ssd", 3, 7, 4}, {"/", "auto", 0, 2, 0, true}}};
+  auto text = clusterText(cluster);
+  for (auto* part : {R"(for files
+  ssd    0 B of 20 B free on 1 store, full
+  hdd    50 B of 90 B free on 2 stores
+)",
+                     R"(policies 3; 9 B misplaced, 4 B of it with too few replicas
+  /a\x0ab      ssd   3 replicas        7 B misplaced, 4 B of it with too few replicas
+  (no policy)  auto  default replicas  2 B misplaced
+  and 2 more: `dfs policy ls`
+)",
+                     "  s  ssd  online"}) {
+    EXPECT_NE(text.find(part), std::string::npos) << text;
+  }
+}
+
 TEST(ClusterText, ShowsEverySectionOfALeader) {
   Cluster cluster{.version = "1.2",
                   .settings = {.replicas = 0, .effectiveReplicas = 2},

@@ -3,7 +3,7 @@
 # query of the dashboard. The gateway records a mount's traffic.
 . "$(dirname "$0")/../lib.sh"
 . "$here/lib/http.sh"
-up --stores 3 --replicas 2 --mounts 2
+up --stores 3 --classes ssd,hdd,hdd --replicas 2 --mounts 2
 make_home
 gateway one
 cd "$here/../.."

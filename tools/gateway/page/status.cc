@@ -103,6 +103,17 @@ Html quotasTile(const status::Quotas& quotas) {
   return tile("Quotas", std::to_string(quotas.count), html(R"(<a href="/?quotas">{}</a>)", note));
 }
 
+Html classTiles(const std::vector<status::ClassSpace>& classes) {
+  Html out;
+  if (classes.size() < 2) return out;
+  for (auto& one : classes) {
+    out += tile(one.name == "ssd" ? "Free on SSDs" : "Free on hard disks",
+                one.full ? "Full" : sizeText(one.bytesFree),
+                html("of {}{}", sizeText(one.bytes), spaceBar(one.bytes, one.bytesFree)));
+  }
+  return out;
+}
+
 Html tiles(const status::Cluster& all) {
   auto& space = all.space;
   auto& stores = all.stores;
@@ -112,6 +123,7 @@ Html tiles(const status::Cluster& all) {
   if (replicas == 0) replicas = all.settings.effectiveReplicas.value_or(0);  // auto
   auto out = tile("Free space", sizeText(space.bytesFree),
                   html("of {}{}", sizeText(space.bytes), spaceBar(space.bytes, space.bytesFree)));
+  out += classTiles(all.classes);
   out += groupTile(all);
   out += tile("Stores online", std::to_string(online) + " of " + std::to_string(stores.size()),
               "for " + counted(replicas, "replica", "replicas") + " of each block");
@@ -119,6 +131,8 @@ Html tiles(const status::Cluster& all) {
               "including trash and versions");
   if (all.quotas) out += quotasTile(*all.quotas);
   if (all.snapshots) out += snapshotsTile(*all.snapshots);
+  if (auto& policies = all.policies)
+    out += tile("Storage policies", std::to_string(policies->count), placementText(*policies));
   out += mirrorsTile(all.mirrors);
   out += backupJobsTile(all.backupJobs);
   auto saved = all.backup ? all.backup->time : std::nullopt;
@@ -185,12 +199,13 @@ Html nameServersPart(const std::vector<status::NameServer>& members) {
   return table("Name servers", {"Name server", "State", "Role", "Lag"}, rows);
 }
 
-Html storesPart(const std::vector<status::Store>& stores) {
+Html storesPart(const std::vector<status::Store>& stores, bool withClasses) {
   std::vector<Row> rows;
   for (auto& store : stores) {
     auto& state = store.state;
     auto& zone = store.zone;
     auto badges = badge(state == status::StoreState::ONLINE ? "ok" : "critical", state.name());
+    if (withClasses && store.storageClass) badges += badge("", *store.storageClass);
     if (store.duty != status::StoreDuty::NORMAL) badges += badge("", store.duty.name());
     if (store.maintainedUntil) badges += badge("", "in maintenance");
     auto all = store.totalBytes, free = store.freeBytes;
@@ -233,7 +248,8 @@ std::string status(const Context& context, const std::string& json,
   return html(R"({}<div id="view" data-live>{}{}{}{}{}{}{}<p class="quiet">DFS {}</p></div>{})",
               pageBegin(context, "Status", Section::STATUS), healthPart(all.health), tiles(all),
               trafficGraphs(traffic), repairsPart(all), nameServersPart(all.nameservers),
-              storesPart(all.stores), clientsPart(all.sessions), all.version, pageEnd())
+              storesPart(all.stores, all.classes.size() > 1), clientsPart(all.sessions),
+              all.version, pageEnd())
       .markup();
 }
 

@@ -69,6 +69,7 @@ void hidePaths(Json& sentence) {
   if (code == "SESSION_SILENT") what = "a client is unreachable";
   if (code == "SESSION_ENDING") what = "the session of a client is being ended";
   if (code == "SNAPSHOT_MISSED") what = "a scheduled snapshot failed";
+  if (code == "POLICY_NOT_MET") what = "some data is not kept as its policy asks";
   if (code == "MIRROR_BEHIND") what = "a mirror has missed several updates";
   if (code == "BACKUP_OVERDUE") what = "the backup of a directory is overdue";
   sentence["what"] = what;
@@ -191,7 +192,8 @@ std::string publicStatus(const std::string& adminStatus, bool withClients) {
   auto status =
       only(parsed(adminStatus), {"schema", "version", "cluster", "ready", "health", "nameservers",
                                  "group", "stores", "chains", "space", "sessions", "counts",
-                                 "backup", "snapshots", "quotas", "mirrors", "backupJobs"});
+                                 "backup", "snapshots", "quotas", "mirrors", "backupJobs",
+                                 "classes", "policies"});
   for (auto& sentence : status["health"]["issues"]) hidePaths(sentence);
   for (auto& sentence : status["health"]["notices"]) hidePaths(sentence);
   for (auto& server : status["nameservers"]) {
@@ -201,13 +203,23 @@ std::string publicStatus(const std::string& adminStatus, bool withClients) {
   for (auto& store : status["stores"]) {
     store = only(store, {"id", "name", "host", "zone", "state", "duty", "silentMs", "totalBytes",
                          "freeBytes", "heldBytes", "badBlocks", "chains", "maintainedUntil",
-                         "moving", "scrub"});
+                         "moving", "scrub", "class"});
   }
   if (!withClients) status["sessions"] = Json::array();
   for (auto& session : status["sessions"])
     session = only(session, {"host", "state", "attached", "silentMs", "leases", "locks"});
-  status["cluster"] =
-      only(status["cluster"], {"replicas", "effectiveReplicas", "blockBytes", "names"});
+  status["cluster"] = only(status["cluster"],
+                           {"replicas", "effectiveReplicas", "blockBytes", "names", "usesClasses"});
+  if (status.contains("classes")) {
+    for (auto& one : status["classes"]) {
+      one = only(one, {"class", "stores", "hosts", "bytes", "bytesFree", "bytesReclaimable",
+                       "separate", "full", "required"});
+    }
+  }
+  if (status.contains("policies")) {
+    status["policies"] =
+        only(status["policies"], {"count", "misplacedBytes", "underReplicatedBytes", "scanned"});
+  }
   status["snapshots"] = only(status["snapshots"], {"count", "heldBytes", "schedules"});
   status["quotas"] = only(status["quotas"], {"count", "full", "usage"});
   status["backup"] = only(status["backup"], {"everySec", "time"});
