@@ -134,8 +134,8 @@ Task<void> Admin::rows(Ctx<schema::Admin::RowsParams, schema::Admin::RowsResults
   auto rows = queries_.rows(InodeId(params.getIno()), params.getFirst(), UINT64_MAX, max);
   results.setErr(rows.err());
   if (!rows.ok()) co_return;
-  if (params.getFirst() == 0)
-    toWire(meta::policyOf(queries_.store(), InodeId(params.getIno())), results.initPolicy());
+  if (auto store = queries_.store(); params.getFirst() == 0)
+    toWire(meta::policyOf(store, InodeId(params.getIno())), results.initPolicy());
   results.setAtEnd(rows->size() < max);
   auto list = results.initRows(static_cast<unsigned>(rows->size()));
   for (unsigned i = 0; i < list.size(); ++i) toWire((*rows)[i], list[i]);

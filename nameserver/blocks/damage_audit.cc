@@ -119,8 +119,8 @@ void DamageAudit::amendHealth(std::vector<HealthSentence>& all) {
                                  " damaged: some data has no readable replica",
                              "reading the lost parts fails (Input/output error)",
                              "the errors persist until these parts are overwritten or truncated",
-                             "list the files with `dfs fsck --verbose`, then restore or remove "
-                             "them, and remove snapshots that contain them",
+                             "list the files with `dfs lost ls`, restore those that you need, and "
+                             "run `dfs lost rm`; remove the snapshots that it names",
                              0});
   } else if (!newlyLost) {
     std::erase_if(all, [](auto& s) { return s.code == "BLOCKS_LOST"; });
@@ -129,7 +129,7 @@ void DamageAudit::amendHealth(std::vector<HealthSentence>& all) {
     all.push_back({false, "HISTORY_DAMAGED",
                    "deleted files and old versions with unreadable parts: " + std::to_string(old),
                    "they cannot be restored in full", "they expire as usual",
-                   "`dfs fsck --verbose` lists them, `dfs trash purge` drops them", 0, true});
+                   "`dfs lost ls --json` lists them, `dfs lost rm` drops them", 0, true});
   }
   if (unchecked != 0) {
     all.push_back({false, "FILES_UNCHECKED", "files are being compared with the stored blocks",

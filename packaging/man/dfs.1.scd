@@ -281,6 +281,26 @@ Damage in a snapshot is listed as _DIR_/.snap/_NAME_/_PATH_, and is an error unt
 *--json*
 	Print JSON.
 
+# DFS LOST
+
+Lists and removes the files that have lost data, in the whole cluster or below _DIR_. Paths begin with _DIR_ as given, or else at the
+cluster's root. Summaries go to standard error. It needs a server's key, and reads no file data.
+
+*dfs lost ls* [_DIR_]
+	List each name with its unreadable bytes. A file is _lost_ if all stores that could have the data have answered, and _unavailable_ if
+	one is down. *dfs node remove* _STORE_ *--force* turns the second into the first. Snapshots with lost data are named at the end.
+
+*dfs lost rm* [_DIR_] [*-y*|*--yes*]
+	Remove the lost files permanently, with their readable parts, and purge the lost files and versions from the trash. Without *--yes* it
+	asks on a terminal, and otherwise only shows the list. Unavailable files, files that change meanwhile, names outside _DIR_ and snapshots
+	stay. So do intact older versions, with their deleted file. The exit code is *3* if only some files could be removed.
+
+*--json*
+	Print entries with *path*, *state* (lost, unavailable or removed), *in* (files, history or snapshot), *ino* and *bytes*.
+
+*-0*, *--null*
+	Print only the paths of lost files, unescaped and each ended by NUL.
+
 # DFS NODE
 
 Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount may follow.

@@ -34,7 +34,8 @@ constexpr int kFailoverTries = 3;
 
 struct ClusterClient::Impl {
   // Goes from the last to the first: connections before the loop.
-  kj::AsyncIoContext io = kj::setupAsyncIo();
+  kj::Own<kj::AsyncIoContext> ownIo;
+  kj::AsyncIoContext& io;
   RealEnv real{io, {"", "", 1}};
   kj::Own<LeaderLink> link;
   kj::Maybe<schema::NameDoor::Client> door;
@@ -45,7 +46,9 @@ struct ClusterClient::Impl {
   const uint64_t wholeMs_;
   const kj::TimePoint began = real.env.clock.timer().now();
 
-  explicit Impl(uint64_t whole) : wholeMs_(whole) {}
+  explicit Impl(uint64_t whole)
+      : ownIo(kj::heap<kj::AsyncIoContext>(kj::setupAsyncIo())), io(*ownIo), wholeMs_(whole) {}
+  explicit Impl(kj::AsyncIoContext& existing) : io(existing), wholeMs_(0) {}
 
   uint64_t patienceMs(uint64_t usualMs) {
     if (wholeMs_ == 0) return usualMs;
@@ -90,6 +93,15 @@ struct ClusterClient::Impl {
 ClusterClient::ClusterClient(const Where& where, uint64_t wholeMs) {
   auto addresses = findNameservers(where);  // first: it selects the key directory
   impl_ = kj::heap<Impl>(wholeMs);
+  link(addresses);
+}
+
+ClusterClient::ClusterClient(const std::vector<std::string>& nameservers, kj::AsyncIoContext& io)
+    : impl_(kj::heap<Impl>(io)) {
+  link(nameservers);
+}
+
+void ClusterClient::link(const std::vector<std::string>& addresses) {
   KJ_REQUIRE(!addresses.empty(), "no name server is named for this cluster");
   impl_->names = kj::strArray(addresses, ", ").cStr();
   refuseClosedSockets(addresses);
