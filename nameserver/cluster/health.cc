@@ -276,7 +276,7 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const StoreRe
              " (" + lost.stores + ")",
          "reads of these parts of files fail (Input/output error)",
          "if a store that is down returns with a good replica, the others are repaired from it",
-         "`dfs fsck` lists the files: restore them from a backup, or remove them; then check the "
+         "`dfs lost ls` lists the files: restore them, or run `dfs lost rm`; then check the "
          "disks of these stores",
          lost.sinceMs});
   }
