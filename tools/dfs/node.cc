@@ -35,14 +35,17 @@ int showStores(const Where& where, const NodeRequest& asked, StoreRenderer rende
   return kExitOk;
 }
 
+bool needsYes(Order order) {
+  return order == Order::DRAIN || order == Order::REMOVE;
+}
+
 int give(const Where& where, const NodeRequest& asked, Order order) {
   auto seconds = durationCalled("--for", asked.time);
   if (!seconds) failCommand(kExitUsage, "--for takes a time, as 90s, 15m, 1h or 2d");
   auto storageClass = parseClass(asked.storageClass).value_or(StorageClass::ANY);
   if (order == Order::SET_CLASS && storageClass == StorageClass::ANY)
     failCommand(kExitUsage, "a store's class is ssd or hdd, not " + asked.storageClass);
-  bool planOnly =
-      !asked.yes && (order == Order::DRAIN || order == Order::REMOVE || order == Order::SET_CLASS);
+  bool planOnly = !asked.yes && needsYes(order);
   ClusterClient cluster(where);
   auto request = cluster.admin().orderRequest();
   request.setNode(static_cast<uint32_t>(storeCalled(cluster.view(), asked.store).id.value));
@@ -82,7 +85,7 @@ void addNode(Tool& tool) {
   auto node = tool.addFamily("node", "List, add, drain, remove or maintain stores");
   node->footer(
       "Example:\n"
-      "  dfs node add /disk3/dfs; dfs node class host2-c ssd --yes\n"
+      "  dfs node add /disk3/dfs; dfs node class host2-c ssd\n"
       "  dfs node drain store4 --yes; dfs node ls; dfs node remove store4 --yes");
   listStores(tool, node->add_subcommand("ls", "Show each store's state, usage and activity"),
              nodeTable);
@@ -95,8 +98,8 @@ void addNode(Tool& tool) {
     if (order == Order::SET_CLASS)
       verb->add_option("class", asked->storageClass, "ssd or hdd")->required();
     verb->add_flag("-y,--yes", asked->yes,
-                   order == Order::MAINTAIN ? "Accepted, but not required"
-                                            : "Proceed; without this only the plan is shown");
+                   needsYes(order) ? "Proceed; without this only the plan is shown"
+                                   : "Accepted, but not required");
     tool.setAction(verb, [&tool, asked, order, back]() {
       return give(tool.where, *asked, asked->back ? back : order);
     });

@@ -97,10 +97,10 @@ void printBlock(const View& view, const FileBlock& block, StoragePolicy policy) 
               << "/" << (pool.replicas == 0 ? "default" : std::to_string(pool.replicas));
     for (auto& m : chain->members) {
       auto node = view.node(m.node);
-      std::cout << "  " << (node == nullptr ? "?" : node->name) << " (" << memberStateText(m.state);
+      std::cout << "  " << (node == nullptr ? "?" : node->name) << " (" << memberStateText(m.state)
+                << ")";
       if (node != nullptr && node->storageClass != StorageClass::ANY)
-        std::cout << ", " << className(node->storageClass);
-      std::cout << ")";
+        std::cout << " " << className(node->storageClass);
     }
     if (!policy.accepts(pool)) std::cout << "  MISPLACED";
   }

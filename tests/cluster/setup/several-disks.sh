@@ -61,9 +61,8 @@ also_said '^warning: .* same file system as /srv/slow/dfs'
 becomes host1 "[(o['host'], o['zone']) for o in s['stores'] if o['name'] == 'two-c'] == [('two', 'west')]"
 on host1 "dfs node class two-c hdd --yes" > /dev/null
 ends_with 2 'ssd or hdd' on host1 "dfs node class two-c auto"
-says host1 "dfs node class two-c ssd" '^plan: two-c gets class ssd'
 says host1 "dfs node ls two-c" ' hdd  *online'
-says host1 "dfs node class two-c ssd --yes" '^two-c gets class ssd'
+says host1 "dfs node class two-c ssd" '^two-c gets class ssd'
 says host1 "dfs node ls two-c" ' ssd  *online'
 refused host2 0 'store two-c: running' "dfs node add /srv/third/a:ssd"
 refused host2 2 'dfs node add /srv/other' "dfs join host1 --store-data /srv/other"
