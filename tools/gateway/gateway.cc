@@ -66,6 +66,13 @@ Refusal refusalFor(const kj::Exception& failure) {
   return {500, "the gateway has failed; its log says more"};
 }
 
+void refuseOutdatedPage(const Request& request, const std::string& secret) {
+  // A browser's tabs share one cookie, and with another token the same path is another file.
+  auto ofPage = request.fields["dfs-page-token"];
+  if (!ofPage.empty() && ofPage != tokenIdBehind(secret))
+    refuse(409, "your login has changed since this page was loaded; reload it");
+}
+
 class RunningGateway final : public Gateway {
  public:
   RunningGateway(Env& env, kj::UnixEventPort& port, GatewayOptions options)
@@ -141,6 +148,7 @@ class RunningGateway final : public Gateway {
       co_return co_await answerLoginRoute(services_, door_, request);
     }
     auto secret = secretOf(request, door_);
+    refuseOutdatedPage(request, secret);
     // Also a user whose directory is gone can log out.
     if (isLoginSecret(secret)) context.login = page::Login::COOKIE;
     auto call = co_await logIn(request, kj::mv(target), kj::mv(secret));

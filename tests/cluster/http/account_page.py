@@ -103,6 +103,27 @@ def opens_uploads_safely(b):
     b.get_log('browser')  # the sandbox reports the driver's scripts
 
 
+def changes_nothing_from_the_tab_of_an_earlier_login(b):
+    def log_in_elsewhere(token):
+        tab = b.current_window_handle
+        b.switch_to.new_window('tab')
+        b.get(URL + '/.dfs/login')
+        log_in(b, token)
+        b.close()
+        b.switch_to.window(tab)
+
+    b.get(URL)
+    log_in_elsewhere(dfs('token', 'create', 'nobody', TARGET))
+    b.in_row('taken', '[data-do=delete]')
+    b.answer('Delete')
+    b.shows('your login has changed')
+    assert (FOLDER / 'taken').exists() and (TARGET / 'taken').exists()
+    log_in_elsewhere(TOKEN)
+    b.in_row('page.html', '[data-do=delete]')
+    b.answer('Delete')
+    b.shows('Deleted page.html')
+
+
 def manages_tokens_and_logs_out(b):
     b.get(URL + '/.dfs/tokens')
     submit(b, '.fields', label=ODD, path=ODD, **{'for': 'soon'})
@@ -179,5 +200,6 @@ def works_without_scripts(b):
 
 if __name__ == '__main__':
     run(logs_in)
-    run(is_still_logged_in_and_sees_names, moves_on_a_phone, finds, opens_uploads_safely, manages_tokens_and_logs_out,
-        edits_quotas_and_schedules, sees_load_and_limits_it, works_without_scripts)
+    run(is_still_logged_in_and_sees_names, moves_on_a_phone, finds, opens_uploads_safely,
+        changes_nothing_from_the_tab_of_an_earlier_login, manages_tokens_and_logs_out, edits_quotas_and_schedules,
+        sees_load_and_limits_it, works_without_scripts)

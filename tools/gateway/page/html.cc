@@ -29,7 +29,7 @@ constexpr const char* kBegin = R"(<!doctype html>
 <path id="i-find" d="M10 4a6 6 0 1 0 0 12 6 6 0 0 0 0-12M14.5 14.5L20 20"/>
 <path id="i-settings" d="M4 7h16M4 17h16M9 4v6M15 14v6"/>
 </defs></svg>
-<header><a class="brand" href="/"><img src="/.dfs/logo.svg" alt="" width="26" height="26">DFS</a>
+<header data-token="{}"><a class="brand" href="/"><img src="/.dfs/logo.svg" alt="" width="26" height="26">DFS</a>
 <nav aria-label="Sections">{}</nav><span class="user">{}</span>{}</header>
 <main><p id="message" role="status"></p>
 )";
@@ -228,8 +228,8 @@ Html pageBegin(const Context& context, const std::string& title, Section section
     account = html(R"(<form id="logout" method="post" action="/.dfs/logout">)"
                    "<button>Log out</button></form>");
   }
-  return html(kBegin, title, tabs, context.userName.empty() ? context.user : context.userName,
-              account);
+  return html(kBegin, title, context.tokenId, tabs,
+              context.userName.empty() ? context.user : context.userName, account);
 }
 
 Html pageEnd() {

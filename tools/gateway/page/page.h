@@ -52,6 +52,7 @@ struct Context {
   Login login = Login::UNKNOWN;
   std::string userName = {};  // shown instead of `user`
   bool administers = false;
+  std::string tokenId = {};  // scripts send it back as DFS-Page-Token
 };
 
 struct Fill {

@@ -39,6 +39,7 @@ page::Context Call::pageContext() const {
   context.login = isLoginSecret(secret) ? page::Login::COOKIE : page::Login::TOKEN;
   if (secret.empty()) context.login = page::Login::VISITOR;
   context.administers = identity.admin;
+  context.tokenId = tokenIdBehind(secret);
   return context;
 }
 

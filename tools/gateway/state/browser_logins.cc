@@ -27,6 +27,11 @@ bool isLoginSecret(std::string_view secret) {
          secret.find_first_not_of("0123456789abcdef", kLoginPrefix.size()) == secret.npos;
 }
 
+std::string tokenIdBehind(const std::string& secret) {
+  if (secret.empty()) return "none";
+  return tokenId(isLoginSecret(secret) ? secret.substr(kLoginPrefix.size()) : tokenHash(secret));
+}
+
 Task<std::string> beginLogin(State& state, std::string hashOfToken, uint64_t patienceMs) {
   std::vector<std::string> subjects{"logins of " + hashOfToken};
   auto turn = co_await takeTurn(state, kj::mv(subjects), patienceMs);

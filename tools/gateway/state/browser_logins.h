@@ -13,6 +13,8 @@ inline constexpr int64_t kLoginLifeSec = 30 * 86'400;
 inline constexpr size_t kLoginsPerTokenMax = 32;
 
 bool isLoginSecret(std::string_view secret);  // by its form
+std::string tokenIdBehind(const std::string& secret);
+// Of a token or a login, which need not be valid. "none" for a visitor, who has no secret.
 
 Task<std::string> beginLogin(State& state, std::string hashOfToken, uint64_t patienceMs);
 // Returns its secret. At the bound, the token's oldest login ends.

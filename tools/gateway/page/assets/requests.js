@@ -20,6 +20,7 @@ export function request(
     xhr.timeout = timeoutMs;
     for (const [name, value] of Object.entries({ Accept: 'text/plain', ...headers })) xhr.setRequestHeader(name, value);
     xhr.setRequestHeader('X-Requested-With', 'dfs-page'); // a 401 then opens no password dialog
+    xhr.setRequestHeader('DFS-Page-Token', document.querySelector('header').dataset.token);
     if (onProgress) xhr.upload.onprogress = (event) => onProgress(event.loaded);
     xhr.onloadend = () => {
       signal?.removeEventListener('abort', abort);
