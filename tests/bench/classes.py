@@ -3,9 +3,11 @@
 """classes.py [BUILD]
 
 Three clusters of three hosts with two replicas take turns, for ROUNDS (3) rounds; the medians are printed. Each host has an SSD, a hard
-disk, or both. An SSD is a loop device of 4 GiB on this machine's disk, a hard disk one of 64 GiB on spindle.c. Files are written through
-one mount and read, in random order, through another, after the stores' page caches were dropped. SCALE (1) multiplies the amounts.
-Needs root, a C compiler, 8 GB in TMPDIR and an idle machine.
+disk, or both. An SSD is a loop device of 4 GiB on this machine's disk, a hard disk one of 64 GiB on a disk model. Files are written
+through one mount and read, in random order, through another, after the stores' page caches were dropped. SCALE (1) multiplies the amounts.
+
+DISK_MODEL names the model, which is not part of DFS: a program that is run as `DISK_MODEL IMAGE FILE` and, until SIGTERM, presents IMAGE
+at FILE with the delays of a hard disk. Needs root, 8 GB in TMPDIR and an idle machine.
 """
 import collections
 import contextlib
@@ -50,7 +52,7 @@ def wait_until(condition, what):
         time.sleep(0.1)
 
 
-def mount_disk(stack, kind, point, spindle):
+def mount_disk(stack, kind, point):
     image = point.with_suffix('.image')
     point.mkdir(parents=True)
     run('truncate', '-s', '4G' if kind == 'ssd' else '64G', image)
@@ -58,10 +60,10 @@ def mount_disk(stack, kind, point, spindle):
     if kind == 'hdd':
         model = point.with_suffix('.model')
         model.touch()
-        process = subprocess.Popen([spindle, image, model], start_new_session=True)
+        process = subprocess.Popen([DISK_MODEL, image, model], start_new_session=True)
         stack.callback(process.wait)
         stack.callback(process.terminate)
-        wait_until(lambda: model.stat().st_size, 'spindle has not started')
+        wait_until(lambda: model.stat().st_size, 'the disk model has not started')
         image = model
     device = run('losetup', '--direct-io=on', '--find', '--show', image)
     stack.callback(run, 'losetup', '--detach', device)
@@ -70,11 +72,11 @@ def mount_disk(stack, kind, point, spindle):
 
 
 class Cluster:
-    def __init__(self, stack, root, kinds, spindle):
+    def __init__(self, stack, root, kinds):
         self.root = root
         self.disks = [root / f'store{n + 1}' for n in range(len(HOSTS) * len(kinds))]
         for disk, kind in zip(self.disks, kinds * len(HOSTS)):
-            mount_disk(stack, kind, disk, spindle)
+            mount_disk(stack, kind, disk)
         stack.callback(self.dfs, 'dev', 'down')
         self.dfs('dev', 'up', '--closed', '--mounts', 2, '--replicas', 2, '--stores', len(self.disks), '--classes', ','.join(kinds),
                  '--hosts', ','.join(host for host in HOSTS for _ in kinds))
@@ -149,18 +151,3 @@ def main():
     with contextlib.ExitStack() as stack:
         top = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix='dfs-classes.')))
         os.environ['DFS_STATE_DIR'] = str(top / 'state')
-        run('cc', '-O2', '-o', top / 'spindle', HERE / 'spindle.c', *run('pkg-config', '--cflags', '--libs', 'fuse3').split())
-        clusters = {name: Cluster(stack, top / name, kinds, top / 'spindle') for name, kinds in CLUSTERS.items()}
-        rates = collections.defaultdict(list)
-        order = list(clusters)
-        for turn in range(ROUNDS):
-            for number, workload in enumerate(WORKLOADS):
-                for name in order:
-                    rates[workload, name].append(measure(clusters[name], workload, f'{turn}-{number}'))
-            order.append(order.pop(0))
-        report(rates)
-        print(f'\nThe hybrid cluster holds {clusters["hybrid"].held()}.')
-
-
-if __name__ == '__main__':
-    main()
