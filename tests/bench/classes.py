@@ -25,6 +25,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 BUILD = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else HERE / '../../build/release').resolve()
 ROUNDS = int(os.environ.get('ROUNDS', 3))
 SCALE = float(os.environ.get('SCALE', 1))
+DISK_MODEL = os.environ.get('DISK_MODEL')
 KIB, MIB = 1 << 10, 1 << 20
 HOSTS = 'abc'
 CLUSTERS = {'ssd': ['ssd'], 'hdd': ['hdd'], 'hybrid': ['ssd', 'hdd']}  # the disks of each host
@@ -148,6 +149,22 @@ def report(rates):
 
 
 def main():
+    if not DISK_MODEL:
+        sys.exit(__doc__)
     with contextlib.ExitStack() as stack:
         top = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix='dfs-classes.')))
         os.environ['DFS_STATE_DIR'] = str(top / 'state')
+        clusters = {name: Cluster(stack, top / name, kinds) for name, kinds in CLUSTERS.items()}
+        rates = collections.defaultdict(list)
+        order = list(clusters)
+        for turn in range(ROUNDS):
+            for number, workload in enumerate(WORKLOADS):
+                for name in order:
+                    rates[workload, name].append(measure(clusters[name], workload, f'{turn}-{number}'))
+            order.append(order.pop(0))
+        report(rates)
+        print(f'\nThe hybrid cluster holds {clusters["hybrid"].held()}.')
+
+
+if __name__ == '__main__':
+    main()
