@@ -250,7 +250,11 @@ void Mount::endSuccession() {
 }
 
 void Mount::offerDeputies() {
-  if (geteuid() != 0 || !options_.allowOther) return;
+  if (geteuid() != 0) return;
+  if (!options_.allowOther) {
+    unlink(deputySocket(device_).c_str());  // of an earlier mount
+    return;
+  }
   offering_ = kj::Promise<void>(startDeputies()).eagerlyEvaluate([](kj::Exception&& e) {
     KJ_LOG(WARNING, "only root can use dfs on this mount", e);
   });
