@@ -47,14 +47,18 @@ lock("SH 0 0\\n")
 
 
 class Remount(LiveMount):
+    def descriptors(self):
+        os.statvfs(MOUNT)  # answered only after the inherited descriptors are closed
+        return len(os.listdir(f'/proc/{self.pid}/fd'))
+
     def test_the_process_runs_the_new_file_and_leaks_no_descriptor(self):
         newer = shutil.copy(PROGRAM, ROOT / 'bin/newer')
         self.assertIn('runs version', remount('--program', newer))
         self.assertEqual(os.readlink(f'/proc/{self.pid}/exe'), str(newer))
-        before = len(os.listdir(f'/proc/{self.pid}/fd'))
+        before = self.descriptors()
         for _ in range(12):
             remount()
-        self.assertLess(len(os.listdir(f'/proc/{self.pid}/fd')), before + 12)
+        self.assertLess(self.descriptors(), before + 12)
         self.assertEqual(json.loads(dfs('upgrade', 'status', '--json', '--root', ROOT / 'c'))['olderMounts'], [])
         (MOUNT / 'file').write_text('saved')
         os.kill(self.pid, signal.SIGTERM)
