@@ -129,7 +129,9 @@ void DamageAudit::amendHealth(std::vector<HealthSentence>& all) {
     all.push_back({false, "HISTORY_DAMAGED",
                    "deleted files and old versions with unreadable parts: " + std::to_string(old),
                    "they cannot be restored in full", "they expire as usual",
-                   "`dfs lost ls --json` lists them, `dfs lost rm` drops them", 0, true});
+                   "`dfs lost ls --json` lists them; `dfs lost rm` drops them, and `dfs trash "
+                   "purge` also those that have intact older versions",
+                   0, true});
   }
   if (unchecked != 0) {
     all.push_back({false, "FILES_UNCHECKED", "files are being compared with the stored blocks",

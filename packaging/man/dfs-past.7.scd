@@ -109,6 +109,7 @@ rule of the parent.
 # SPACE
 
 History counts as used space in *df*, but against no quota; *dfs status* shows its size.
+SSDs and hard disks fill up separately if the cluster uses classes; then the following applies to each, and to the history on it.
 When less than a tenth of the space is free, history is dropped until an eighth is free, beginning with the quota or user that has
 the most. Its grace period is shortened first. If that is not enough, its oldest entries are dropped, and *dfs status* reports it. A write to
 full disks waits for this, and fails only when the history is empty. *dfs trash purge* frees space within 20 seconds. Dropping a version frees at

@@ -287,7 +287,8 @@ Lists and removes the files that have lost data, in the whole cluster or below _
 cluster's root. Summaries go to standard error. It needs a server's key, and reads no file data.
 
 *dfs lost ls* [_DIR_]
-	List each name with its unreadable bytes. A file is _lost_ if all stores that could have the data have answered, and _unavailable_ if
+	List the names, up to 256 for each file, with its unreadable bytes.
+	A file is _lost_ if all stores that could have the data have answered, and _unavailable_ if
 	one is down. *dfs node remove* _STORE_ *--force* turns the second into the first. Snapshots with lost data are named at the end.
 
 *dfs lost rm* [_DIR_] [*-y*|*--yes*]

@@ -42,7 +42,9 @@ void explainNoSnapshot(const Operand& operand, Errno err) {
       {{Errno::PERM, kWhoTakesSnapshots},
        {Errno::EXIST, "a snapshot of that name already exists"},
        {Errno::OVERFLOW, "it or the cluster has too many snapshots; remove some"},
-       {Errno::NO_SPACE, "no snapshot is taken while less than a tenth of the cluster is free"}});
+       {Errno::NO_SPACE,
+        "no snapshot is taken while less than a tenth of the cluster is free, or of the class that "
+        "the directory's policy names"}});
 }
 
 Task<NearbySnapshots> snapshotsNear(Job& job, Operand operand) {

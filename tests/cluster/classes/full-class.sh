@@ -29,19 +29,19 @@ while began=$SECONDS && write "fast/$((++n))" 20 2> "$ROOT/error"; do [ $n -lt 3
 grep -q "No space" "$ROOT/error" || fail "$(cat "$ROOT/error")"
 [ $((SECONDS - began)) -lt 25 ] || fail "the writer has waited for the hard disk's trash"
 [ "$(in_trash fast) $(in_trash slow)" = "0 1" ] || fail "$("$DFS" trash ls -r .)"
+until_true 20 reports '.classes[1].bytesReclaimable > 0 and .classes[0].bytesReclaimable == 0' || fail "$(ask status --json | jq .classes)"
 
 say "the rest goes on"
 for n in {1..20}; do head -c 100k /dev/zero | dd of="small$n" conv=fsync status=none; done
 write slow/new 8
-ends_with 1 "space" "$DFS" snapshot create fast s
+ends_with 1 "less than a tenth" "$DFS" snapshot create fast s
 "$DFS" snapshot create . s > /dev/null
-"$DFS" restore slow/old > /dev/null
+"$DFS" trash restore slow/old > /dev/null
 cmp -n 40M slow/old /dev/zero
 
 say "it is reported"
 until_true 10 reports '[.classes[] | [.class, .stores, .separate, .full, .required]] == [["ssd", 1, true, true, true], ["hdd", 1, true, false, true]]' ||
   fail "$(ask status --json | jq .classes)"
-until_true 20 reports '.classes[1].bytesReclaimable > 0 and .classes[0].bytesReclaimable == 0' || fail "$(ask status --json | jq .classes)"
 reports '.policies.count == 2 and [.policies.directories[].path] == ["/fast", "/slow"]'
 status_has '^  ssd .* on 1 store, full$'
 status_has '^  /fast  *ssd  *default replicas$'

@@ -8,8 +8,8 @@ mkdir scratch safe other
 "$DFS" keep . --min-age 0s > /dev/null
 for dir in scratch other; do "$DFS" policy set $dir --replicas 1 --yes > /dev/null; done
 head -c 100k /dev/urandom > "$ROOT/data"
-on_store2() { "$DFS" where --json "$1" | jq -e '[.blocks[].copies[] | .. | strings] | index("store2")' > /dev/null; }
-write_until() { # CONDITION FILE: writes it anew until its block is, or is not, on store2
+on_store2() { "$DFS" where --json "$1" | jq -e '[.blocks[].copies[].store] | index("store2")' > /dev/null; }
+write_until() { # on|off FILE [in-place]: writes it anew until its block is, or is not, on store2
   for _ in {1..200}; do
     dd if="$ROOT/data" of="$2" conv=fsync status=none
     if on_store2 "$2"; then [ "$1" = off ] || return 0; else [ "$1" = on ] || return 0; fi
@@ -26,6 +26,7 @@ ln scratch/linked scratch/linked2
 write_until on scratch/versioned in-place
 rm scratch/deleted
 for n in {1..12}; do cp "$ROOT/data" "safe/$n"; done
+head -c 20M /dev/zero > safe/large
 "$DFS" snapshot create other before > /dev/null
 "$DFS" sync .
 listed() { "$DFS" lost ls --json "${@:2}" 2> /dev/null | jq -r --arg state "$1" '[.entries[] | select(.in == "files" and .state == $state)] | length'; }
@@ -34,6 +35,8 @@ ends_with 0 "no file is lost" ask lost ls
 
 say "the store is down"
 dev kill store2
+rm safe/large
+"$DFS" trash purge safe --yes > /dev/null
 until_true 30 status_has CHAINS_WAITING || fail "no chain waits"
 ends_with 0 "dfs node remove store2 --force" "$DFS" lost ls scratch
 [ "$(listed unavailable scratch) $(listed lost scratch)" = "6 0" ] || fail "$("$DFS" lost ls scratch)"
@@ -50,8 +53,7 @@ soon "$DFS" dump --root "$ROOT/c" "$ROOT/dump"
 soon "$DFS" put "$ROOT/data" safe/put
 soon cmp "$ROOT/data" safe/2
 until_true 20 reports '.sessions | length == 1' || fail "the session of a command does not end"
-rm safe/12
-soon "$DFS" trash purge safe --yes
+until_true 40 reports '[.stores[] | select(.name != "store2").heldBytes] | add < 8e6' || fail "freed blocks of other chains are not deleted"
 
 say "the store is removed"
 ask node remove store2 --force --yes > /dev/null
@@ -78,13 +80,12 @@ ends_with 0 "^  /other/.snap/before$" ask lost rm --yes
 "$DFS" snapshot rm other before > /dev/null
 ask lost rm --yes
 [ "$("$DFS" trash ls scratch --json | jq -r '[.entries[].path] | join(" ")')" = scratch/versioned ] || fail "$("$DFS" trash ls scratch)"
-intact=$("$DFS" log scratch/versioned --json | jq -r '[.entries[] | select(.size > 0)] | last.at')
+intact=$("$DFS" log scratch/versioned --json | jq -r '[.entries[] | select(.bytes > 0)] | last.at')
 "$DFS" cat --at "$intact" scratch/versioned | cmp - "$ROOT/data"
 "$DFS" trash purge scratch --yes > /dev/null
 
 say "it heals"
 until_true 60 healthy || fail "the cluster does not heal"
-until_true 30 reports '.counts.reclaimBlocks == 0' || fail "freed blocks stay"
 ends_with 0 "no file is lost" ask lost ls
 for file in scratch/* safe/*; do cmp "$ROOT/data" "$file"; done
 fsck_clean

@@ -52,7 +52,7 @@ void checkCreated(Errno err) {
     case Errno::OVERFLOW:
       refuse(409, "there are too many snapshots; remove some");
     case Errno::NO_SPACE:
-      refuse(507, "a snapshot needs a tenth of the cluster to be free");
+      refuse(507, "a snapshot needs a tenth of the cluster, or of its storage class, to be free");
     case Errno::BUSY:
       refuse(503, "a client that writes in this directory does not answer; try again");
     default:
