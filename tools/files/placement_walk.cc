@@ -28,7 +28,7 @@ Task<Errno> PlacementWalk::examine(HeldInode file, std::string path) {
     if (linked_.contains(file->ino)) co_return Errno::OK;
     if (linked_.size() < kLinkedFilesMax) linked_.insert(file->ino);
   }
-  co_await found(file->ino, *placement, top_.below(path));
+  co_await found(file, *placement, top_.below(path));
   co_return Errno::OK;
 }
 
@@ -48,7 +48,7 @@ Task<void> PlacementWalk::descend(HeldInode directory, std::string path, uint32_
   }
 }
 
-kj::Promise<void> PlacementSurvey::found(InodeId, FilePlacement placement, Operand) {
+kj::Promise<void> PlacementSurvey::found(HeldInode, FilePlacement placement, Operand) {
   if (placement.bytes > 0) inUse.insert(placement.policy);
   if (placement.misplacedBytes == 0) return kj::READY_NOW;
   ++files;

@@ -24,7 +24,7 @@ class PlacementWalk {
   Task<void> through(HeldInode top) { return descend(kj::mv(top), "", 0); }  // once
 
  protected:
-  virtual kj::Promise<void> found(InodeId file, FilePlacement placement, Operand name) = 0;
+  virtual kj::Promise<void> found(HeldInode file, FilePlacement placement, Operand name) = 0;
   // For several files at a time. A misplaced file with hard links comes once, unless there are more
   // than a million of these.
   virtual void skipped(const Operand& name, const std::string& reason) = 0;
@@ -57,7 +57,7 @@ class PlacementSurvey final : public PlacementWalk {
   std::string unseenText() const;
 
  private:
-  kj::Promise<void> found(InodeId file, FilePlacement placement, Operand name) override;
+  kj::Promise<void> found(HeldInode file, FilePlacement placement, Operand name) override;
   void skipped(const Operand& name, const std::string& reason) override;
 
   std::string firstUnseen_;

@@ -1,10 +1,11 @@
 // dfs policy apply (J7).
 //
 // Invariant: the newest metadata backup names no block that this has freed. So it works in rounds:
-// an unnamed file, the keeper, holds the replaced blocks until a backup has been taken. If the
-// process is killed, the keeper goes with its session; the next backup, at the latest the one with
-// which the next run begins, restores the invariant.
+// unnamed files, the keepers, hold the replaced blocks until a backup has been taken. If the
+// process is killed, they go with its session; the next backup, at the latest the one with which
+// the next run begins, restores the invariant.
 
+#include "common/async/background_tasks.h"
 #include "common/async/waiting.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
@@ -22,11 +23,12 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kRoundBytesMin = 16U << 20, kRoundBytesMax = uint64_t{256} << 30;
-constexpr uint64_t kRoundStepsMax = 1U << 18;  // bounds the keeper's block map
+constexpr uint64_t kRoundStepsMax = 1U << 18;  // bounds the keepers' block maps
 constexpr uint64_t kFreeSpacePerRound = 4;     // a round takes a quarter of it
 constexpr uint64_t kLargeFileBytes = 1U << 20;
-constexpr size_t kLargeFilesAtOnce = 4;
-constexpr uint64_t kNewChainsMs = 10'000;   // until a policy that was just set has chains
+constexpr size_t kFilesAtOnce = 32, kLargeFilesAtOnce = 4;
+constexpr uint64_t kStartingMs = kSessionLeaseMs + 3'000;
+// Until a policy that was just set has chains, and the leases of a killed run are free (S2).
 constexpr uint64_t kFreedSpaceMs = 15'000;  // until the space of a round has returned (R4)
 constexpr uint64_t kConvertAgainMs = 500;
 constexpr size_t kSkippedInJsonMax = 1000;
@@ -60,14 +62,23 @@ class Conversion final : public PlacementWalk {
   std::vector<std::string> skippedPaths;  // the first ones
 
  private:
-  kj::Promise<void> found(InodeId file, FilePlacement placement, Operand name) override;
-  void skipped(const Operand& name, const std::string& reason) override;
-  bool isStopped() const override { return hasFailed_ || job_.remote().isInterrupted(); }
+  struct Slot {  // for one file at a time: appending to a shared keeper would serialize the commits
+    bool isTaken = false;
+    std::optional<OpenFile> keeper;
+  };
 
-  Task<void> convertAndCount(InodeId file, FilePlacement placement, Operand name);
-  Task<Errno> convertFile(InodeId file, StoragePolicy policy);
-  Task<Outcome<ConversionStep>> convertPiece(InodeId file, StoragePolicy policy, uint64_t offset);
-  Task<bool> renewLostKeeper(uint64_t round);  // true: that round's is no longer in use
+  kj::Promise<void> found(HeldInode file, FilePlacement placement, Operand name) override;
+  void skipped(const Operand& name, const std::string& reason) override;
+  bool isStopped() const override { return failure_ || job_.remote().isInterrupted(); }
+  void fail(kj::Exception&& failure);
+
+  // The slot is a member, and outlives these.
+  Task<void> start(HeldInode file, FilePlacement placement, Operand name);
+  Task<void> convertAndCount(Slot& slot, HeldInode file, FilePlacement placement, Operand name);
+  Task<Errno> convertFile(Slot& slot, InodeId file, StoragePolicy policy);
+  Task<Outcome<ConversionStep>> convertPiece(Slot& slot, InodeId file, StoragePolicy policy,
+                                             uint64_t offset);
+  Task<bool> renewLostKeeper(Slot& slot, uint64_t round);  // true: that round has ended
 
   Task<void> backUp(bool isFirst);
   Task<void> beginRound();
@@ -82,12 +93,16 @@ class Conversion final : public PlacementWalk {
   std::array<FifoLock, kLargeFilesAtOnce> largeFileTurns_;
   uint64_t largeFiles_ = 0;
   uint64_t beganMs_ = 0, freedByMs_ = 0;
-  bool hasFailed_ = false, hasWarned_ = false;
+  bool hasWarned_ = false;
+  std::optional<kj::Exception> failure_;  // the first
 
-  FifoLock roundLock_;  // shared to use the keeper, alone to replace it
-  std::optional<OpenFile> keeper_;
+  FifoLock roundLock_;  // shared to use a keeper, alone to close them
+  std::optional<HeldInode> root_;
+  std::array<Slot, kFilesAtOnce> slots_;
+  Signal slotFreed_;
   uint64_t round_ = 0, roundBytesMax_ = 0, roundBytes_ = 0, roundSteps_ = 0;
   std::set<StoragePolicy> roundPolicies_;  // to which it has moved something
+  BackgroundTasks files_{[this](kj::Exception&& e) { fail(kj::mv(e)); }};
 };
 
 Task<void> Conversion::backUp(bool isFirst) {
@@ -108,20 +123,16 @@ Task<void> Conversion::backUp(bool isFirst) {
 
 Task<void> Conversion::beginRound() {
   roundBytesMax_ = options_.roundBytes.value_or(kRoundBytesMax);
-  auto root = co_await job_.remote().must(job_.tree().find("/"), top_.given);
   for (auto policy : targets_) {
     if (full_.contains(policy)) continue;
-    auto plan = co_await planPolicy(job_, root->ino, policy, top_);
+    auto plan = co_await planPolicy(job_, (*root_)->ino, policy, top_);
     auto room = std::max(kRoundBytesMin, plan.after.bytesFree / kFreeSpacePerRound);
     roundBytesMax_ = std::min(roundBytesMax_, room);
   }
-  auto keeper = co_await job_.remote().must(job_.tree().create(root, "", 0600),
-                                            "a temporary file in the root directory");
-  keeper_.emplace(kj::mv(keeper));
 }
 
 Task<void> Conversion::endRound() {
-  KJ_DEFER(keeper_.reset());
+  KJ_DEFER(for (auto& slot : slots_) slot.keeper.reset());
   // A step that has failed may have replaced blocks too.
   if (std::exchange(roundSteps_, 0) > 0) co_await backUp(false);
   roundPolicies_.clear();
@@ -132,20 +143,25 @@ Task<void> Conversion::nextRound(uint64_t after) {
   auto alone = co_await roundLock_.alone();
   if (round_ != after || isStopped()) co_return;
   ++round_;
-  KJ_DEFER(hasFailed_ = !keeper_);
-  co_await endRound();
+  auto failure = co_await attempt(kj::Promise<void>(endRound()));
+  KJ_IF_MAYBE(e, failure) co_return fail(kj::mv(*e));  // before others get the lock
   co_await beginRound();
   if (!options_.quiet && !job_.progress().isShown())
     job_.progress().say(top_.given + ": " + sizeText(static_cast<double>(bytes)) + " converted");
 }
 
-Task<Outcome<ConversionStep>> Conversion::convertPiece(InodeId file, StoragePolicy policy,
-                                                       uint64_t offset) {
+Task<Outcome<ConversionStep>> Conversion::convertPiece(Slot& slot, InodeId file,
+                                                       StoragePolicy policy, uint64_t offset) {
   auto shared = co_await roundLock_.shared();
   if (isStopped()) co_return Errno::INTR;
+  if (!slot.keeper) {
+    auto made = co_await job_.remote().must(job_.tree().create(*root_, "", 0600),
+                                            "a temporary file in the root directory");
+    slot.keeper.emplace(kj::mv(made));
+  }
   ++roundSteps_;
   auto step = co_await job_.remote().answered(
-      job_.tree().vfs().policies().convert(file, offset, keeper_->handle()));
+      job_.tree().vfs().policies().convert(file, offset, slot.keeper->handle()));
   if (step.ok() && step->bytes > 0) {
     roundPolicies_.insert(policy);
     roundBytes_ += step->bytes;
@@ -155,22 +171,22 @@ Task<Outcome<ConversionStep>> Conversion::convertPiece(InodeId file, StoragePoli
   co_return step;
 }
 
-Task<bool> Conversion::renewLostKeeper(uint64_t round) {
+Task<bool> Conversion::renewLostKeeper(Slot& slot, uint64_t round) {
   auto shared = co_await roundLock_.shared();
   if (isStopped() || round_ != round) co_return true;
-  auto err = co_await job_.remote().answered(keeper_->sync());
+  auto err = co_await job_.remote().answered(slot.keeper->sync());
   if (err == Errno::OK) co_return false;
   shared = nullptr;
   co_await nextRound(round);
   co_return true;
 }
 
-Task<Errno> Conversion::convertFile(InodeId file, StoragePolicy policy) {
+Task<Errno> Conversion::convertFile(Slot& slot, InodeId file, StoragePolicy policy) {
   std::optional<uint64_t> roomByMs;  // while it lacks room
   for (std::optional<uint64_t> offset = 0; offset;) {
     if (full_.contains(policy)) co_return Errno::NO_SPACE;
     auto round = round_;
-    auto step = co_await convertPiece(file, policy, *offset);
+    auto step = co_await convertPiece(slot, file, policy, *offset);
     auto err = step.err();
     if (err == Errno::OK) {
       offset = step->next;
@@ -180,17 +196,17 @@ Task<Errno> Conversion::convertFile(InodeId file, StoragePolicy policy) {
       continue;
     }
     if (isStopped()) co_return Errno::INTR;
-    if (err == Errno::IO) {
-      bool isRenewed = co_await renewLostKeeper(round);
+    if (err == Errno::IO || err == Errno::STALE) {
+      bool isRenewed = co_await renewLostKeeper(slot, round);
       if (!isRenewed) co_return err;
     } else if (err == Errno::NO_SPACE || err == Errno::QUOTA) {
-      // The keeper may hold the room. Progress under other policies must not keep this waiting.
+      // The keepers may hold the room. Progress under other policies must not keep this waiting.
       if (!roomByMs || roundPolicies_.contains(policy)) {
         if (roundBytes_ > 0) co_await nextRound(round_);
         roomByMs = freedByMs_;
       }
       if (nowMs() >= *roomByMs) co_return err;
-    } else if (err != Errno::AGAIN || nowMs() >= beganMs_ + kNewChainsMs) {
+    } else if ((err != Errno::AGAIN && err != Errno::BUSY) || nowMs() >= beganMs_ + kStartingMs) {
       co_return err;
     }
     co_await job_.remote().env().clock.timer().afterDelay(kConvertAgainMs * kj::MILLISECONDS);
@@ -198,12 +214,15 @@ Task<Errno> Conversion::convertFile(InodeId file, StoragePolicy policy) {
   co_return Errno::OK;
 }
 
-Task<void> Conversion::convertAndCount(InodeId file, FilePlacement placement, Operand name) {
+Task<void> Conversion::convertAndCount(Slot& slot, HeldInode file, FilePlacement placement,
+                                       Operand name) {
+  slot.isTaken = true;
+  KJ_DEFER(slot.isTaken = false; slotFreed_.wake());
   kj::Own<FifoLock::Hold> turn;
   if (placement.misplacedBytes > kLargeFileBytes)
     turn = co_await largeFileTurns_[largeFiles_++ % kLargeFilesAtOnce].alone();
   job_.progress().name(name.given);
-  auto err = co_await convertFile(file, placement.policy);
+  auto err = co_await convertFile(slot, file->ino, placement.policy);
   if (err == Errno::INTR || hasVanished(err)) co_return;
   if (err == Errno::OK) {
     ++files;
@@ -217,9 +236,22 @@ Task<void> Conversion::convertAndCount(InodeId file, FilePlacement placement, Op
   }
 }
 
-kj::Promise<void> Conversion::found(InodeId file, FilePlacement placement, Operand name) {
+Task<void> Conversion::start(HeldInode file, FilePlacement placement, Operand name) {
+  // The walk goes on meanwhile, or a tree of small directories would be converted file by file.
+  while (!isStopped()) {
+    auto* slot = std::ranges::find(slots_, false, &Slot::isTaken);
+    if (slot != slots_.end()) co_return files_.add(convertAndCount(*slot, file, placement, name));
+    co_await slotFreed_.next();
+  }
+}
+
+kj::Promise<void> Conversion::found(HeldInode file, FilePlacement placement, Operand name) {
   if (placement.misplacedBytes == 0) return kj::READY_NOW;
-  return convertAndCount(file, placement, kj::mv(name));
+  return start(kj::mv(file), placement, kj::mv(name));
+}
+
+void Conversion::fail(kj::Exception&& failure) {
+  if (!failure_) failure_.emplace(kj::mv(failure));
 }
 
 void Conversion::skipped(const Operand& name, const std::string& reason) {
@@ -230,12 +262,15 @@ void Conversion::skipped(const Operand& name, const std::string& reason) {
 
 Task<void> Conversion::run(HeldInode top) {
   co_await backUp(true);  // better to learn now that it cannot be done
+  root_ = co_await job_.remote().must(job_.tree().find("/"), top_.given);
   co_await beginRound();
   beganMs_ = nowMs();
   job_.remote().deferInterrupts();
   auto failure = co_await attempt(kj::Promise<void>(through(kj::mv(top))));
+  KJ_IF_MAYBE(e, failure) fail(kj::mv(*e));
+  co_await files_.onEmpty();
   co_await job_.tolerate(endRound());
-  KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
+  if (failure_) kj::throwFatalException(kj::mv(*failure_));
 }
 
 std::string conversionPlan(const Operand& operand, const PlacementSurvey& survey) {

@@ -54,8 +54,9 @@ ends_with 1 'error writing .*No space left' dd if=/dev/zero of=fast/big bs=1M co
 sync fast/big
 until_true 10 status_has CLASS_FULL || fail "full SSDs are not reported"
 (($(mib avail fast) < 20 && $(mib avail .) > 900)) || fail "$(df -m fast .)"
-small_files spilled 10
-equal "$(placed spilled/*)" hdd,hdd
+for n in $(seq 30); do head -c 200K /dev/urandom > "spilled$n"; done # the first few may still fit
+sync spilled*
+equal "$(placed spilled2?)" hdd,hdd
 equal "$(fields .path trash ls slow)" slow/deleted
 
 say "converting needs room"

@@ -41,7 +41,7 @@ equal "$(placed tree/db/f) $(placed tree/db/logs/f)" "hdd,hdd,hdd ssd,ssd"
 
 say "where"
 ends_with 0 'policy: 3 replicas, class hdd' "$DFS" where tree/db/before
-grep -q 'pool hdd/default .*hdd).*MISPLACED' "$ROOT/said" || fail "$(cat "$ROOT/said")"
+grep -q 'pool hdd/default .* hdd  MISPLACED' "$ROOT/said" || fail "$(cat "$ROOT/said")"
 equal "$("$DFS" where tree/db/f --json | jq -c '[.policy.class, (.blocks[] | .pool.replicas, .misplaced)]')" '["hdd",3,false]'
 ends_with 0 'not affected' ask replicas 1
 
@@ -80,7 +80,7 @@ equal "$(user_dfs 1001 policy ls --json | jq -r '.entries[].path' | xargs)" "./t
 ends_with 0 'all files meet' user_dfs 1001 policy wait tree/db/logs
 chown 1002 .
 ends_with 8 'lowers redundancy' user_dfs 1002 policy set tree/db/logs --replicas 1
-user_dfs 1002 policy set tree/db/logs --replicas default
+user_dfs 1002 policy set tree/db/logs --replicas default > /dev/null
 equal "$(policy_of tree/db/logs)" "0 ssd"
 ends_with 0 '2 files .* converted' user_dfs 1002 policy apply tree --yes
 chown 0 .
