@@ -16,6 +16,23 @@ void MovedFiles::addAll() {
   moved_.clear();
 }
 
+void MovedFiles::addReused() {
+  hasReused_ = true;
+  addAll();
+}
+
+Task<Outcome<bool>> MovedFiles::mayBeMisplaced() {
+  if (!hasAll_ && moved_.empty()) co_return false;
+  auto top = directory_.inode()->ino;
+  auto within = co_await ownPoliciesWithin(directory_.tree(), top);
+  if (!within.ok()) co_return within.err();
+  bool hasBorders = within->size() > within->count(top);
+  if (hasBorders || !hasReused_) co_return hasBorders;
+  auto nearest = co_await directory_.vfs().policies().nearest(top);
+  if (!nearest.ok()) co_return nearest.err();
+  co_return !nearest->policy.isDefault();
+}
+
 Task<Errno> MovedFiles::convertFile(HeldInode file) {
   if (!file.isFile() || file->size == 0) co_return Errno::OK;
   auto& policies = directory_.vfs().policies();
@@ -38,11 +55,10 @@ Task<Errno> MovedFiles::convertTree(HeldInode top) {
 }
 
 Task<Errno> MovedFiles::convert() {
-  if (!hasAll_ && moved_.empty()) co_return Errno::OK;
+  auto isNeeded = co_await mayBeMisplaced();
+  if (!isNeeded.ok() || !*isNeeded) co_return isNeeded.err();
   auto& tree = directory_.tree();
   auto top = directory_.inode();
-  auto policies = co_await ownPoliciesWithin(tree, top->ino);
-  if (!policies.ok() || policies->size() == policies->count(top->ino)) co_return policies.err();
   // It need not outlast a metadata backup: the last copy's snapshot has the older blocks too.
   auto keeper = co_await tree.create(top, "", 0600);
   if (!keeper.ok()) co_return keeper.err();

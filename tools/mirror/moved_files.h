@@ -1,6 +1,6 @@
 #pragma once
-// The files that an update has renamed or linked. A receiver may do that between storage policies,
-// so afterwards it moves their blocks to the right pools (J5).
+// The files that an update has renamed, linked or built from older blocks. A receiver may do that
+// between storage policies, so afterwards it moves their blocks to the right pools (J5).
 //
 // Thread: the loop's. Owner: StepApplier; it outlives its promises, and the directory outlives it.
 
@@ -17,10 +17,11 @@ class MovedFiles {
 
   void add(const HeldInode& parent, const std::string& name);  // a directory with all below it
   void addAll();
+  void addReused();  // all, and their blocks may be from before a policy
 
   Task<Errno> convert();
-  // One call unless the mirror has policies below its top. Blocks that find no room, or whose stores
-  // are away, stay where they are; the leader's scan reports them (J6).
+  // Without policies it looks at no file. Blocks that find no room, or whose stores are away, stay
+  // where they are; the leader's scan reports them (J6).
   // REQUIRES: the update is synced, and nothing is parked.
 
  private:
@@ -29,13 +30,14 @@ class MovedFiles {
     std::vector<std::string> names;
   };
 
+  Task<Outcome<bool>> mayBeMisplaced();
   Task<Errno> convertTree(HeldInode top);
   Task<Errno> convertFile(HeldInode file);
 
   MirrorDirectory& directory_;
   std::map<InodeId, Names> moved_;  // by parent
   size_t count_ = 0;
-  bool hasAll_ = false;
+  bool hasAll_ = false, hasReused_ = false;
   std::optional<OpenFile> keeper_;
   FifoLock converting_;
 };

@@ -31,6 +31,7 @@ StepApplier::StepApplier(MirrorDirectory& directory, std::optional<HeldInode> ba
 void StepApplier::replace(HeldInode snapshot) {
   replaced_.emplace(directory_, kj::mv(snapshot));
   stale_.emplace(directory_, update_);
+  moved_.addReused();
 }
 
 Task<void> StepApplier::clear() {
@@ -301,6 +302,12 @@ Task<void> StepApplier::sync() {
 Task<void> StepApplier::finish() {
   if (!open_.empty()) failMalformed("a file is still open");
   co_await sync();
+  co_await removeParking();
+  auto err = co_await moved_.convert();
+  check(directory_.label(), err);
+}
+
+Task<void> StepApplier::removeParking() {
   auto& top = directory_.inode();
   auto before = co_await vfs_.getattr(top->ino);
   check(directory_.label(), before.err());
@@ -313,8 +320,6 @@ Task<void> StepApplier::finish() {
   auto restored = co_await vfs_.setattr(top->ino, mtime, nullptr, Caller());
   check(directory_.label(), restored.err());
   co_await sync();
-  auto err = co_await moved_.convert();
-  check(directory_.label(), err);
 }
 
 Task<bool> StepApplier::settle() {

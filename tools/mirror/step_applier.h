@@ -60,6 +60,7 @@ class StepApplier {
   Task<void> clone(schema::MirrorStep::Clone::Reader from);
   Task<void> reuse(schema::MirrorRange::Reader range);
   Task<void> close(schema::MirrorStep::Reader step);
+  Task<void> removeParking();
 
   InodeWriter& current();
   std::string newEntryPath(const std::string& name);  // in current()

@@ -11,6 +11,7 @@ without_ssh
 DATA=$ROOT/data.bin
 fill "$DATA" 5
 policy() { "$DFS" policy set "$1" --replicas "$2" --yes > /dev/null; }
+no_policy() { "$DFS" policy rm "$1" --yes > /dev/null; }
 has() { # REPLICAS FILE...: each has the contents of $DATA, and so many replicas of every block
   local file counts
   for file in "${@:2}"; do
@@ -20,6 +21,7 @@ has() { # REPLICAS FILE...: each has the contents of $DATA, and so many replicas
     [ "$counts" = "[$1]" ] || fail "line ${BASH_LINENO[0]}: $file has $counts replicas, not $1"
   done
 }
+keyed_dfs() { as_uid 1500 "$ROOT/dfs" "$@" --nameserver "$(name_servers address | paste -sd ,)"; } # for verbs without a deputy
 links() { stat -c %h "$@" | xargs; }
 inodes() { find "$1" -printf '%p %i\n' | sort; }
 no_parts() { equal "$(find . -name '*.dfs-part')" ""; }
@@ -27,6 +29,7 @@ make_home
 cd "$D"
 install -d -o 1500 -g 1500 scratch safe
 policy scratch 1
+"$DFS" keep . --min-age 0s > /dev/null
 
 say "through a mount"
 for way in scratch:safe:2 safe:scratch:1; do
@@ -39,9 +42,9 @@ for way in scratch:safe:2 safe:scratch:1; do
 done
 
 say "dfs cp, put and mv"
-user_dfs 1500 cp scratch/moved safe/copied
-user_dfs 1500 put "$DATA" scratch/put
-user_dfs 1500 mv scratch/put safe/put
+keyed_dfs cp /home/{scratch/moved,safe/copied}
+keyed_dfs put "$DATA" /home/scratch/put
+keyed_dfs mv /home/{scratch,safe}/put
 "$DFS" put --resume "$DATA" scratch/put
 "$DFS" mv safe/moved scratch/back
 has 2 safe/{copied,put}
@@ -58,7 +61,7 @@ policy scratch/tree/db 3
 cp "$DATA" scratch/tree/db/f
 describe() { (cd "$1" && find . -printf '%p %y %m %U %G %n %s %T@ %l\n' | sort && getfattr -d -m - link closed); }
 before=$(describe scratch/tree)
-user_dfs 1500 mv scratch/tree safe
+keyed_dfs mv /home/{scratch/tree,safe}
 equal "$(describe safe/tree)" "$before"
 [ ! -e scratch/tree ] || fail "the source is still there"
 has 2 safe/tree/link
@@ -71,7 +74,7 @@ say "a dfs mv that fails changes nothing"
 user 1500 sh -ec "mkdir -p scratch/mixed safe/taken/full; cp $DATA scratch/mixed/f"
 install -m 600 /dev/null scratch/mixed/secret
 before=$(inodes scratch)
-ends_with 5 'nothing was moved' user_dfs 1500 mv scratch/mixed safe
+ends_with 5 'nothing was moved' keyed_dfs mv /home/{scratch/mixed,safe}
 ends_with 1 'not empty' "$DFS" mv -T scratch/mixed safe/taken
 quota safe/taken 1M
 exceeds "$DFS" mv scratch/mixed/f safe/taken
@@ -97,13 +100,13 @@ rm -r project/db
 ends_with 0 'policy.* is restored' "$DFS" restore project/db --at s
 has 3 project/db/f
 rm -r project/db
-ends_with 0 'policy.* is restored' "$DFS" restore project/db
+ends_with 0 'policy.* is restored' "$DFS" trash restore project/db
 has 3 project/db/f
 "$DFS" snapshot restore project s --to safe/clone > /dev/null
 "$DFS" restore project/tmp/f --at s --to safe/restored > /dev/null
 has 2 safe/clone/{db,tmp}/f safe/restored
 rm -r project/tmp
-ends_with 0 'policy.* is gone.*an administrator' user_dfs 1500 restore project/tmp
+ends_with 0 'policy.* is gone.*an administrator' user_dfs 1500 trash restore project/tmp
 has 2 project/tmp/f
 
 say "hard links between policies come back as copies"
@@ -134,7 +137,7 @@ resumable /scratch/web/resumed
 has 1 scratch/web/{put,resumed}
 resumable /changing/raised policy changing 3
 has 3 changing/raised
-resumable /changing/lowered "$DFS" policy rm changing --yes
+resumable /changing/lowered no_policy changing
 has 2 changing/lowered
 expect 201 /scratch/web/put -X COPY -H 'Destination: /safe/web-copy'
 expect 412 /scratch/web -X MOVE -H 'Destination: /safe/web' -H 'Overwrite: F'
@@ -144,8 +147,14 @@ has 2 safe/web/{put,resumed} safe/web-copy
 expect 201 /safe/web/put -X MOVE -H 'Destination: /scratch/web-file'
 has 1 scratch/web-file
 expect 204 /project/db -X DELETE
+chown 1500 "$M1" # which makes an administrator
 expect 204 '/project/db?restore' -X POST
+chown 0 "$M1"
 has 3 project/db/one
+expect 204 /project/db -X DELETE
+expect 204 '/project/db?restore' -X POST
+field dfs-warning | grep -q 'policy.*gone' || fail "no warning: $(cat "$ROOT/head")"
+has 2 project/db/one
 no_parts
 
 say "a mirror follows its own policies"
@@ -168,6 +177,9 @@ cp "$DATA" source/tmp/one && ln source/tmp/{one,two}
 "$DFS" mirror sync mirror -q
 has 3 mirror/kept/{new,tree/new}
 has 1 mirror/tmp/one
+no_policy mirror/tmp
+"$DFS" mirror sync mirror --full --yes -q
+has 3 mirror/tmp/one
 same_trees source mirror
 
 say "a disk is lost"
