@@ -11,10 +11,6 @@
 
 namespace dfs {
 
-bool mayCopyAgain(Errno err) {
-  return err == kFileChanged || err == Errno::X_DEV;
-}
-
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today) {
   return vfs.past().origin(inSnapshot.ino) == today.ino && inSnapshot.ctime == today.ctime &&
          inSnapshot.mtime == today.mtime && inSnapshot.size == today.size;
@@ -173,7 +169,7 @@ Task<Errno> Copier::fileOrLink(HeldInode from, Spot to) {
     if (linked.err() != Errno::X_DEV) co_return linked.err();
   }
   auto made = co_await file(from, to);
-  for (uint32_t tries = 1; mayCopyAgain(made.err()) && tries < kVersionTries; ++tries) {
+  for (uint32_t tries = 1; made.err() == kFileChanged && tries < kVersionTries; ++tries) {
     auto newer = co_await tree_.refreshed(from);
     if (!newer.ok()) co_return newer.err();
     made = co_await file(*newer, to);

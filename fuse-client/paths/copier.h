@@ -12,9 +12,6 @@
 
 namespace dfs {
 
-bool mayCopyAgain(Errno err);
-// Of a file: its source has changed meanwhile, or the storage policy of its directory has.
-
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today);
 // The same inode, with the same contents and attributes.
 

@@ -8,9 +8,16 @@ namespace dfs {
 namespace {
 
 Task<void> discardPart(Tree tree, Spot part) {
-  auto found = co_await tree.spotIn(part.directory, part.name);
+  // The calls of a copy that was dropped may still be creating names.
+  constexpr auto kPause = 200 * kj::MILLISECONDS;
   TreeObserver nobody;
-  if (found.ok() && found->inode) co_await removeTree(tree, *found, nobody, kAnyDepth);
+  for (bool isLast : {false, true}) {
+    auto found = co_await tree.spotIn(part.directory, part.name);
+    auto err = found.err();
+    if (found.ok()) err = co_await removeTree(tree, *found, nobody, kAnyDepth);
+    if (err == Errno::OK || err == Errno::IO || isLast) break;
+    co_await tree.host().env().clock.timer().afterDelay(kPause);
+  }
 }
 
 bool isAsCopied(const Attr& copied, const Attr& now) {
@@ -34,7 +41,7 @@ MoveByCopy::MoveByCopy(Tree& tree, Spot from, Spot to, TreeObserver& observer)
       top_{from_.name} {}
 
 MoveByCopy::~MoveByCopy() noexcept(false) {
-  if (part_ && !hasNewName_) tree_.host().inBackground(discardPart(tree_, *part_));
+  if (part_) tree_.host().inBackground(discardPart(tree_, *part_));
 }
 
 Task<Errno> MoveByCopy::checkTarget(bool replace) {
@@ -69,7 +76,7 @@ Task<Errno> MoveByCopy::copyNonDirectory(Entry& entry, HeldInode from, Spot to) 
     if (linked.err() != Errno::X_DEV && linked.err() != Errno::PERM) co_return linked.err();
   }
   Outcome<Attr> made = kFileChanged;
-  for (uint32_t tries = 0; mayCopyAgain(made.err()) && tries < kVersionTries; ++tries) {
+  for (uint32_t tries = 0; made.err() == kFileChanged && tries < kVersionTries; ++tries) {
     auto now = co_await tree_.refreshed(from);
     if (!now.ok()) co_return now.err();
     entry.copied = **now;
@@ -147,7 +154,11 @@ Task<Errno> MoveByCopy::publish(bool replace) {
   if (source->expected() != from_.expected()) co_return Errno::CHANGED;
   auto err = co_await tree_.sync(to_.directory);  // queued changes can still fail
   if (err != Errno::OK) co_return err;
-  co_return co_await tree_.move(*part_, to_, replace);
+  // While the rename may yet happen, discarding the part could empty the target.
+  auto part = std::exchange(part_, std::nullopt);
+  err = co_await tree_.host().toTheEnd(tree_.move(*part, to_, replace));
+  if (err != Errno::OK && err != Errno::IO) part_ = part;
+  co_return err;
 }
 
 Task<Errno> MoveByCopy::settle(Entry& directory, HeldInode parent, std::string path) {

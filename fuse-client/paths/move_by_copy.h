@@ -67,7 +67,7 @@ class MoveByCopy {
   Vfs& vfs_;
   const Spot from_;
   Spot to_;
-  std::optional<Spot> part_;  // from when copying begins
+  std::optional<Spot> part_;  // to be discarded
   bool hasNewName_ = false;
   TreeObserver& observer_;
   Descent descent_;
