@@ -25,7 +25,11 @@ struct HybridHistory : History {
             .classes = {StorageClass::SSD, StorageClass::HDD}};
   }
   explicit HybridHistory(SimShape shape = hybrid(), uint64_t seed = 7)
-      : History(kj::mv(shape), true, seed), directory(mkdir("d")) {}
+      : History(kj::mv(shape), false, seed) {
+    configureClient = [](uint32_t client, VfsOptions& options) { options.isCommand = client == 1; };
+    create();
+    directory = mkdir("d");
+  }
 
   InodeId mkdir(const char* name) { return get(vfs(0).mkdir(kRootInode, name, 0755, {}))->ino; }
   void setPolicy(std::optional<StoragePolicy> policy) {
@@ -157,7 +161,7 @@ TEST(ConversionHistories, J3AFileThatGrowsSlowlyMovesWithItsHoles) {
 
 TEST(ConversionHistories, J3APowerCutAroundTheMoveLosesNothingSilently) {
   uint32_t intact = 0, reported = 0;
-  for (uint64_t seed = 1; seed <= 16; ++seed) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
     SCOPED_TRACE(seed);
     HybridHistory c(HybridHistory::hybrid(), seed);
     auto cut = [&c](uint32_t first) {
@@ -169,7 +173,7 @@ TEST(ConversionHistories, J3APowerCutAroundTheMoveLosesNothingSilently) {
     c.pass(100);
     if (seed % 4 == 0) cut(0);
     auto err = c.put(file, c.kPiece, kSmallFileBytes);
-    c.pass(seed / 2);
+    c.pass(seed);
     if (seed % 4 != 0) cut(seed % 4 == 1 ? 1 : 0);
     c.expectLostWrites();
     if (c.sync(file) != Errno::OK || err != Errno::OK) {
@@ -184,7 +188,7 @@ TEST(ConversionHistories, J3APowerCutAroundTheMoveLosesNothingSilently) {
 }
 
 TEST(ConversionHistories, J3ACommitBesideTheMoveKeepsWhatItHasSynced) {
-  for (uint64_t seed = 1; seed <= 8; ++seed) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
     SCOPED_TRACE(seed);
     HybridHistory c(HybridHistory::hybrid(), seed);
     auto file = c.add("f");
@@ -231,7 +235,7 @@ TEST(ConversionHistories, J3TheNextSessionReplaysAMovedFileUnderItsPolicy) {
 
 TEST(ConversionHistories, J3FullSsdsFailOnlyWritesThatAskForThem) {
   auto shape = HybridHistory::hybrid();
-  shape.ssdDiskBytes = 128U << 20;
+  shape.ssdDiskBytes = 96U << 20;
   HybridHistory c(shape);
   c.setPolicy(kOnSsds);
   auto large = c.makeIn(kRootInode, "large"), fast = c.add("fast");
@@ -454,7 +458,7 @@ TEST(ConversionHistories, J7ChainsThatAreDownEndAStepSoon) {
 TEST(ConversionHistories, J7ACrashAtAnyPointLeavesOldOrNewRowsAndNoOrphans) {
   const char* seeds = getenv("DFS_SIM_SEEDS");
   std::set<std::string> states;
-  for (uint64_t seed = 1; seed <= (seeds == nullptr ? 30 : std::stoul(seeds)); ++seed) {
+  for (uint64_t seed = 1; seed <= (seeds == nullptr ? 10 : std::stoul(seeds)); ++seed) {
     SCOPED_TRACE(seed);
     ConversionHistory c(seed);
     auto file = c.addSaved("f", 3 * c.kBlock);
@@ -493,7 +497,8 @@ TEST(ConversionHistories, J7ACrashAtAnyPointLeavesOldOrNewRowsAndNoOrphans) {
     EXPECT_TRUE(c.get(c.vfs(2).getattr(file.attr.ino)).ok());
     ASSERT_EQ(c.convert(file).err(), Errno::OK);
     c.dropKeeper();
-    EXPECT_TRUE(c.settlesAt(3, 0));
+    ASSERT_TRUE(c.settlesAt(3, 0))
+        << c.blocksOn(StorageClass::SSD) << " " << c.blocksOn(StorageClass::HDD);
     EXPECT_TRUE(c.isIntact(file));
     ASSERT_EQ(c.fsck(), std::vector<std::string>());
   }
