@@ -28,6 +28,13 @@ std::string classesTable(const std::vector<status::ClassSpace>& classes) {
   return tableText(std::move(rows));
 }
 
+bool areClassesOn(const status::Cluster& report) {
+  requireLeader(report);
+  if (report.classes.empty() && !report.stores.empty())
+    failCommand(kExitFailed, "this name server is too old for that: upgrade and restart it");
+  return report.settings.usesClasses.value_or(false);
+}
+
 bool placesByClass(const View& view) {
   auto isMixed = [](auto& chain) { return chain.second.pool == PoolId(); };
   return !view.chains.empty() && std::ranges::none_of(view.chains, isMixed);
@@ -46,10 +53,7 @@ int showClasses(const Where& where, const ClassesRequest& asked) {
   ClusterClient cluster(where, kGlanceMs);
   auto json = cluster.statusJson();
   auto report = status::parse<status::Cluster>(json);
-  requireLeader(report);
-  if (report.classes.empty() && !report.stores.empty())
-    failCommand(kExitFailed, "this name server is too old for that: upgrade and restart it");
-  bool isOn = report.settings.usesClasses.value_or(false);
+  bool isOn = areClassesOn(report);
   bool isInEffect = isOn && placesByClass(cluster.view());
   if (asked.json) {
     auto classes = nlohmann::json::parse(json).value("classes", nlohmann::json::array());
@@ -72,6 +76,10 @@ int turnClassesOn(const Where& where, const ClassesRequest& asked) {
     request.setPlanOnly(planOnly);
     return reportOrder(cluster.ask(request.send()), planOnly, !isOnTerminal());
   };
+  if (areClassesOn(ClusterClient(where).status())) {
+    std::cout << "the cluster uses classes already\n";
+    return kExitOk;
+  }
   if (asked.yes) return order(false);
   auto code = order(true);
   if (!isOnTerminal()) return code;

@@ -52,7 +52,7 @@ wait $second || fail "$(cat "$ROOT/second")"
 on host3 "systemctl is-enabled dfs-storaged dfs-storaged@b" > /dev/null
 says host1 "dfs classes" '^ssd  *3  *3 '
 also_said '^Classes are in use'
-says host1 "dfs classes on --yes" 'uses classes already'
+says host1 "dfs classes on" '^the cluster uses classes already'
 
 say "a further disk, whose class is detected and corrected"
 on host2 "mkdir /srv/third/a:ssd"
