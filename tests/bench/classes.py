@@ -74,7 +74,7 @@ def mount_disk(stack, kind, point):
 
 class Cluster:
     def __init__(self, stack, root, kinds):
-        self.root = root
+        self.root, self.kinds = root, kinds
         self.disks = [root / f'store{n + 1}' for n in range(len(HOSTS) * len(kinds))]
         for disk, kind in zip(self.disks, kinds * len(HOSTS)):
             mount_disk(stack, kind, disk)
@@ -126,7 +126,8 @@ def seconds(function, *arguments):
 
 def measure(cluster, workload, directory):
     """Files per second, or MiB for large ones."""
-    names = [f'{directory}/{n}' for n in range(max(1, round(workload.files * SCALE)))]
+    more = 5 if workload.against == 'ssd' and 'ssd' in cluster.kinds else 1  # or SSDs would finish too soon to be timed
+    names = [f'{directory}/{n}' for n in range(max(1, round(workload.files * more * SCALE)))]
     data = memoryview(os.urandom(workload.size))
     (cluster.root / 'mount1' / directory).mkdir()
     written = seconds(cluster.write, names, data, workload.syncs_each)
