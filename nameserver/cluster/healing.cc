@@ -151,7 +151,8 @@ class Healer {
   uint8_t replicasFor(const ChainInfo& chain) {
     if (pools_.isCountInUse(chain.pool.replicas)) return pools_.replicasFor(chain);
     // Chains are never removed. One that is no longer needed must not depend on one disk, or on many.
-    if (!counted_) return chain.replicas;
+    auto reports = [this](auto& m) { return serves(m) && store(m.node).summary.alive; };
+    if (!counted_ || std::ranges::none_of(chain.members, reports)) return chain.replicas;
     return bytesOf(chain) == 0 ? pools_.replicas() : chain.pool.replicas;
   }
 
