@@ -150,8 +150,9 @@ TEST(ClassHistories, J2AnUpgradeMovesNothingUntilClassesAreTurnedOn) {
   EXPECT_FALSE(c.whereAre(files).contains("hs"));
   ASSERT_TRUE(c.soon([&]() { return !c.says("CLASS_MISMATCH"); }));
   EXPECT_FALSE(c.says("CLASSES_OFF"));
-  // The mount that has run all the time still has ids in chains that had no class.
-  c.soon([&]() { return c.whereAre(c.putMany(kRootInode, 10)) == Layouts{"ss"}; }, 20);
+  // A running mount would first use up the ids that it got before, in chains of either class.
+  c.killClient(0);
+  c.startClient(0);
   EXPECT_EQ(c.whereAre(c.putMany(kRootInode, 10)), Layouts{"ss"});
   EXPECT_EQ(c.whereAre(c.putMany(kRootInode, 10, c.kLarge)), Layouts{"hh"});
 }

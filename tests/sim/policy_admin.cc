@@ -160,6 +160,7 @@ Task<void> PolicyAdmin::convertSome() {
 
 bool PolicyAdmin::hasLostUnits(InodeId file) {
   // Unsynced writes that a power cut took (B5).
+  if (cluster_.damagedFiles.contains(file)) return true;
   for (auto& placed : cluster_.blocksOf(file)) {
     for (auto i : placed.stores) {
       if (cluster_.store(i).store().lost(placed.block).any()) return true;
@@ -176,6 +177,14 @@ Task<void> PolicyAdmin::convert(Vfs* vfs, std::vector<InodeId> files, bool mustS
   }
   for (auto file : files) {
     auto moved = co_await convertFile(*vfs, file, keeper->opened.handle);
+    if (mustSucceed && moved.err() == Errno::BUSY) {
+      // A conversion evicts nobody, so a killed client keeps its lease until another needs the file (S2).
+      auto& queries = cluster_.member(cluster_.leader().value())->queries();
+      auto sessions = queries.sessions().size();
+      auto attr = co_await vfs->getattr(file);
+      if (attr.ok() && queries.sessions().size() < sessions)
+        moved = co_await convertFile(*vfs, file, keeper->opened.handle);
+    }
     auto err = moved.err();
     std::string what = kj::str("conversion of ino ", file.value, " = ", nameOf(err)).cStr();
     journal_.note(what + (moved.ok() ? ", " + std::to_string(*moved) + " bytes" : ""));

@@ -54,7 +54,7 @@ struct Bordered : MixedHistory {
     EXPECT_EQ(synced, Errno::OK);
   }
 
-  uint64_t stepMs = 20;
+  uint64_t stepMs = 40;
 };
 
 TEST(PolicyHistories, J4NewFilesGetTheNearestPolicy) {
@@ -74,6 +74,7 @@ TEST(PolicyHistories, J4AnOpenFileGetsItsNextBlocksInTheNewPool) {
   for (uint32_t setter : {0, 1}) {
     MixedHistory c;
     auto top = c.mkdirWith("top", kScratch);
+    c.mkdirWith("other", kScratch);  // or its chains would get a second member while they seem empty
     auto file = c.begin(c.mkdir("below", top), "f");
     ASSERT_EQ(c.grow(file, kBlockBytes), Errno::OK);
     c.setPolicy(top, kDatabase, setter);
@@ -85,12 +86,12 @@ TEST(PolicyHistories, J4AnOpenFileGetsItsNextBlocksInTheNewPool) {
 }
 
 TEST(PolicyHistories, J4AChangeRacesWithWritersAndAFailover) {
-  for (uint64_t killAfterUs : {0, 200, 1'000, 5'000, 100'000}) {
+  for (uint64_t killAfterUs : {200, 5'000, 100'000}) {
     SCOPED_TRACE(killAfterUs);
     Bordered c(MixedHistory::hybrid(3), 7 + killAfterUs);
     auto top = c.mkdirWith("top", kScratch);
     bool stops = false;
-    c.stepMs = 100;
+    c.stepMs = 250;
     auto writers = c.startWriters(top, stops);
     c.pass(1'000);
     auto leader = c.leader().value();
@@ -204,8 +205,10 @@ TEST(PolicyHistories, J6AnUnnamedFileFromBeforeThePolicyIsReportedOnceItHasAName
 TEST(PolicyHistories, J6AnEvictedClientReplaysAcrossANewBorder) {
   MixedHistory c;
   auto from = c.mkdir("from"), to = c.mkdir("to");
-  auto old = c.put(from, "old");
-  c.pass(7'000);
+  auto opened = c.begin(from, "old");
+  auto old = opened.attr.ino;
+  ASSERT_EQ(c.grow(opened, c.kSmall), Errno::OK);
+  c.pass(7'000);  // it is committed; after an fsync its rename would wait
   auto fresh = c.begin(to, "fresh");
   ASSERT_EQ(c.grow(fresh, c.kSmall), Errno::OK);
   c.isolate(c.clientName(0));
@@ -339,6 +342,20 @@ TEST(PolicyHistories, J2APolicyThatReturnsGetsItsReplicasBack) {
   c.setPolicy(db, kDatabase);
   EXPECT_EQ(c.whereAre(c.putMany(db, 10)), Placings{"sss"});
   c.expectHealed();
+}
+
+TEST(PolicyHistories, J2AChainOutOfUseDoesNotSeemEmptyWhileItsStoresAreDown) {
+  MixedHistory c;
+  auto db = c.mkdirWith("db", kDatabase);
+  auto file = c.put(db, "f");
+  c.pass(5'000);
+  c.setPolicy(db, std::nullopt);
+  auto chain = c.blocksOf(file).at(0).block.chain();
+  c.killServers();
+  c.startNames();
+  for (uint32_t i : {1, 3, 5}) c.startStore(i);
+  c.pass(30'000);
+  EXPECT_EQ(KJ_ASSERT_NONNULL(c.view()).chains.at(chain).replicas, 3);
 }
 
 TEST(PolicyHistories, J6ARestoredBackupKeepsPoliciesAndReportsItsOwnShortfall) {

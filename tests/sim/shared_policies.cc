@@ -43,7 +43,7 @@ Task<void> SharedWorkload::writeAndMove(uint32_t client, uint32_t id) {
   if (areaFiles_.size() >= kAreaFilesMax || lost_[client] > 0) co_return;
   auto& c = cluster_.client(client);
   auto losses = lossesOf_[client];
-  AreaFile file{{}, random_.below(kAreas), "f" + std::to_string(++moves_), client};
+  AreaFile file{{}, random_.below(kAreas), "f" + std::to_string(++moves_), client, now()};
   auto what = c.machine + " create " + file.name + " in area " + std::to_string(file.area);
   now_[id] = what;
   auto made =
@@ -51,21 +51,54 @@ Task<void> SharedWorkload::writeAndMove(uint32_t client, uint32_t id) {
   result(client, what, made.err(), false);
   if (!made.ok()) co_return;
   file.ino = made->attr.ino;
+  auto number = areaFiles_.size();
   areaFiles_.push_back(file);
   if (losses != lossesOf_[client]) excuseAreaFiles(client);
   // Some pass the size up to which they count as small (J3).
   uint64_t pieceBytes = random_.chance(80) ? 3000 : kSmallFileBytes / 3 + 1;
-  for (uint64_t i = 0, pieces = random_.between(1, 4); i < pieces; ++i) {
+  auto pieces = random_.between(1, 4);
+  bool isWhole = true;
+  for (uint64_t i = 0; i < pieces; ++i) {
     now_[id] = what =
         c.machine + " write " + file.name + " (ino " + std::to_string(file.ino.value) + ")";
     auto data = kj::heapArray<kj::byte>(asBytes(std::string(pieceBytes, 'a')));
     auto written = co_await c.call(
         c.vfs->write(made->opened.handle, i * pieceBytes, kj::mv(data), {}, nullptr));
     if (losses == lossesOf_[client]) result(client, what, written.err(), true);
+    isWhole = isWhole && written.ok() && *written == pieceBytes;
     if (i == 0 && random_.chance(70)) co_await moveAreaFile(client, id, file, losses);
+  }
+  if (random_.chance(40)) {
+    auto err = co_await c.call(c.vfs->fsync(file.ino, false, made->opened.handle));
+    if (losses == lossesOf_[client]) result(client, what + ", and fsync", err, true);
+    if (err == Errno::OK && isWhole && losses == lossesOf_[client])
+      areaFiles_[number].firmBytes = pieces * pieceBytes;
   }
   co_await c.call(c.vfs->release(made->opened.handle));
   c.vfs->forget(file.ino, 1);
+}
+
+Task<void> SharedWorkload::checkAreaFiles() {
+  if (admin_ == nullptr) co_return;
+  auto& c = cluster_.client(0);
+  auto live = admin_->oracle().files();
+  for (auto& file : areaFiles_) {
+    auto what = now_[0] = c.machine + " read " + file.name;
+    if (file.firmBytes == 0 && std::ranges::count(live, file.ino) == 0) continue;
+    auto opened = co_await c.call(c.vfs->open(file.ino, O_RDONLY, {}));
+    if (!opened.ok())
+      co_return journal_.fail(what + ": open answered " + nameOf(opened.err()).cStr());
+    auto got = co_await c.call(c.vfs->read(opened->handle, 0, 2 * kSmallFileBytes));
+    co_await c.call(c.vfs->release(opened->handle));
+    // The blocks of unsynced writes that a power cut took stay in the file, as errors (B5).
+    if (got.err() == Errno::IO && file.firmBytes == 0 && file.createdNs <= inFlightWeak_) {
+      cluster_.damagedFiles.insert(file.ino);
+    } else if (!got.ok()) {
+      journal_.fail(what + " answered " + nameOf(got.err()).cStr());
+    } else if (file.firmBytes != 0 && asString(*got) != std::string(file.firmBytes, 'a')) {
+      journal_.fail(what + " has other contents");
+    }
+  }
 }
 
 Task<void> SharedWorkload::moveAreaFile(uint32_t client, uint32_t id, AreaFile file,

@@ -23,6 +23,7 @@ std::string SharedWorkload::waitsFor() {
 void SharedWorkload::finalCheck() {
   finish(checkAll("at the end"));
   finish(syncAll());
+  finish(checkAreaFiles());
 }
 
 void SharedWorkload::afterPowerCut() {
@@ -32,6 +33,7 @@ void SharedWorkload::afterPowerCut() {
     }
   }
   finish(checkAll("after the power cut"));
+  finish(checkAreaFiles());
 }
 
 void SharedWorkload::clientLossBegins(uint32_t client) {

@@ -178,10 +178,13 @@ class SharedWorkload final : public Workload {
     size_t area;
     std::string name;
     uint32_t client;  // that made it
+    uint64_t createdNs;
+    uint64_t firmBytes = 0;  // that an fsync has covered
   };
   Task<void> prepareAreas();
   Task<void> writeAndMove(uint32_t client, uint32_t id);
   Task<void> moveAreaFile(uint32_t client, uint32_t id, AreaFile file, uint64_t losses);
+  Task<void> checkAreaFiles();
   void excuseAreaFiles(uint32_t client);
 
   // --- all of it ---
