@@ -8,6 +8,31 @@
 namespace dfs::sessions_test {
 namespace {
 
+struct TestWorldLog final : Replicator {
+  // Applies commands through the TestWorld, so that its twin gets them too.
+  explicit TestWorldLog(TestWorld& target) : w(target) {}
+
+  kj::Promise<OutcomeMessage> propose(CommandMessage command, Durable) override {
+    capnp::MallocMessageBuilder entry;
+    entry.initRoot<schema::Entry>().initCommands(1).setWithCaveats(
+        0, command->getRoot<schema::Command>());
+    auto outcome = kj::heap<capnp::MallocMessageBuilder>();
+    outcome->initRoot<schema::Outcome>().setCount(w.apply(entry).count);
+    return OutcomeMessage(kj::mv(outcome));
+  }
+  kj::Promise<void> settled() override { return kj::READY_NOW; }
+  uint64_t durableIndex() override { return w.index; }
+  kj::Promise<void> confirm() override { return kj::READY_NOW; }
+  bool leading() override { return true; }
+  uint64_t term() override { return 1; }
+  kj::Promise<void> nextTerm() override { return kj::NEVER_DONE; }
+  LogStatus status() override { return {}; }
+  kj::Promise<void> failed() override { return kj::NEVER_DONE; }
+  kj::Promise<void> stop() override { return kj::READY_NOW; }
+
+  TestWorld& w;
+};
+
 struct HybridHistory : PastWorld {
   static constexpr uint32_t kHddChain = 7, kSsdChain = 8, kSize = kTestBlockBytes;
   static constexpr uint64_t kClassBytes = 1U << 30;
@@ -62,7 +87,6 @@ struct HybridHistory : PastWorld {
     if (!running) running = kj::Promise<void>(expiry.run()).eagerlyEvaluate(nullptr);
     for (; ms >= 100; ms -= 100) {
       world.pass(100);
-      index = machine.appliedIndex();
       auto freed = q.reclaims(BlockId(), kBlocksPerReclaimMax);
       if (freed.empty()) continue;
       run([&freed](auto d) {
@@ -74,7 +98,7 @@ struct HybridHistory : PastWorld {
 
   SimWorld world{1};
   kj::Own<SimProcess> server = world.machine("name1").process("/data");
-  FakeReplicator replicator{kv};
+  TestWorldLog replicator{*this};
   FakeCluster cluster{q};
   Expiry expiry{server->env, q, replicator, cluster, []() { return 0; }};
   uint64_t nextOnSsd = 0;
