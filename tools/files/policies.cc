@@ -201,7 +201,7 @@ Task<void> showPolicy(Job& job, const FileOptions& options, Operand operand) {
   if (source.empty()) source = "a directory above the root of this mount";
   auto text = job.paragraph() + outlookText(operand, found.policy, plan.after);
   text += "  set on     " + shown(source) + "\n  misplaced  " + misplacedText(found);
-  if (found.misplacedBytes > 0) text += " under this policy; `dfs policy apply` converts it";
+  if (found.misplacedBytes > 0) text += " at the last scan; `dfs policy apply` converts it";
   co_await job.print(text + "\n");
 }
 

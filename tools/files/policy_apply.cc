@@ -39,6 +39,8 @@ std::string whyNotConverted(Errno err) {
       return "a mount that holds it does not answer";
     case Errno::NO_SPACE:
       return "no room under its policy; other files with that policy are skipped too";
+    case Errno::QUOTA:
+      return "the quota of the root directory has no room for the old blocks; raise it for a while";
     case Errno::AGAIN:
       return "the stores that have it, or that should take it, are not in service";
     case Errno::IO:
@@ -122,13 +124,15 @@ Task<void> Conversion::backUp(bool isFirst) {
 }
 
 Task<void> Conversion::beginRound() {
-  roundBytesMax_ = options_.roundBytes.value_or(kRoundBytesMax);
+  auto ofRoot = co_await job_.remote().must(job_.tree().vfs().statfs((*root_)->ino), top_.given);
+  auto freeBytes = ofRoot.quota ? ofRoot.bytesFree : UINT64_MAX;  // the keepers count there (Q6)
   for (auto policy : targets_) {
     if (full_.contains(policy)) continue;
     auto plan = co_await planPolicy(job_, (*root_)->ino, policy, top_);
-    auto room = std::max(kRoundBytesMin, plan.after.bytesFree / kFreeSpacePerRound);
-    roundBytesMax_ = std::min(roundBytesMax_, room);
+    freeBytes = std::min(freeBytes, plan.after.bytesFree);
   }
+  roundBytesMax_ = std::min(options_.roundBytes.value_or(kRoundBytesMax),
+                            std::max(kRoundBytesMin, freeBytes / kFreeSpacePerRound));
 }
 
 Task<void> Conversion::endRound() {

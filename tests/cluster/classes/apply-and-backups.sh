@@ -14,7 +14,7 @@ ask dump "$ROOT/before.dump" > /dev/null
 load() { # BACKUP
   rm -r "$ROOT"/c/name?
   load_backup "$1" --data "$ROOT/c/name1" --yes > /dev/null
-  up --nameservers 1
+  up
 }
 
 say "a client's key takes no backups"
@@ -27,14 +27,11 @@ equal "$(misplaced_files "$M1/d/forced")" 0
 policy apply "$M1/d/first" --yes
 
 say "a mount that does not answer"
-exec 8<> "$M2/d/held/taken"
-dd if="$M2/d/held/taken" bs=10 count=1 status=none >&8 # the same bytes
-sync "$M2/d/held/taken"
+dd if="$M2/d/held/taken" of="$M2/d/held/taken" bs=10 count=1 conv=notrunc,fsync status=none # takes its lease
 dev stop mount2
-ends_with 3 'taken: skipped: a mount' "$DFS" policy apply "$M1/d/held" --yes 8>&-
+ends_with 3 'taken: skipped: a mount' "$DFS" policy apply "$M1/d/held" --yes
 grep -q '1 file .* converted, 1 skipped' "$ROOT/said" || fail "$(cat "$ROOT/said")"
 dev cont mount2
-exec 8>&-
 
 say "the name servers are lost in the middle of a round"
 begin_apply "$M1/d/many"
@@ -44,12 +41,16 @@ until_true 30 all_freed || fail "old blocks are not freed"
 dev down > /dev/null
 kill -KILL "$applying"
 wait "$applying" 2> /dev/null || true
+mkdir "$ROOT/disks"
+cp -a "$ROOT"/c/store? "$ROOT/disks"
 load "$ROOT/c/store1"
 equal "$(checksum "$M1/d")" "$sum"
 ends_with 0 ' 0 errors' ask fsck
 
 say "a backup from before"
 dev down > /dev/null
+rm -r "$ROOT"/c/store? # they have seen what followed the first load
+mv "$ROOT"/disks/* "$ROOT/c"
 load "$ROOT/before.dump"
 ends_with 4 'error: ' ask fsck --verbose
 equal "$(grep 'error: ' "$ROOT/said" | grep -o '/d/[a-z/]*' | sort -u | xargs)" "/d/first/a /d/first/b /d/forced/c /d/held/free"

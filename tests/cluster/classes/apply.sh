@@ -47,7 +47,7 @@ wait "$applying" 2> /dev/null || true
 
 say "resumed, under a writer and while files vanish"
 python3 - "$M2/d/busy" "$ROOT" <<'PY' &
-import os, random, sys
+import os, random, sys, time
 busy, root = sys.argv[1:]
 files = [os.open(path, os.O_RDWR) for path in (busy + '/f', root + '/written')]
 while not os.path.exists(root + '/enough'):
@@ -56,6 +56,7 @@ while not os.path.exists(root + '/enough'):
         os.pwrite(fd, data, offset)
     with open(busy + '/passing', 'wb') as f:
         f.write(data)
+    time.sleep(0.02)
     os.unlink(busy + '/passing')
 PY
 writer=$!
