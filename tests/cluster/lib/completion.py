@@ -69,7 +69,7 @@ def wrong_offers(complete: str, command: list[str]) -> Iterator[str]:
 
     text = subprocess.check_output([*command, '--help'], text=True)
     options = ','.join(re.findall(r'^  (-[\w,-]+)', text, re.M)).split(',')
-    verbs = re.findall(r'^  (\S+)', ''.join(re.findall(r'^[A-Z][A-Za-z ]*commands:\n((?:.+\n)+)', text, re.M)), re.M)
+    verbs = re.findall(r'^  (\S+)', ''.join(re.findall(r'^[A-Z][A-Za-z, ]*commands:\n((?:.+\n)+)', text, re.M)), re.M)
     if offered('-') != options or (verbs and offered('') != verbs):
         yield f'{command}: {offered("-")} and {offered("")} are offered, not {options} and {verbs}'
     for verb in verbs:
