@@ -464,7 +464,7 @@ TEST(ConversionHistories, J7ACrashAtAnyPointLeavesOldOrNewRowsAndNoOrphans) {
     auto file = c.addSaved("f", 3 * c.kBlock);
     c.setPolicy(kOnSsds);
     auto stepping = attempt(c.step(file)).eagerlyEvaluate(nullptr);
-    c.pass(c.world.random.below(seed % 2 == 0 ? 30 : 100));
+    c.pass(seed % 10 == 0 ? 200 : (seed * 2 - 1) % 23);  // a step takes a few milliseconds
     switch (seed % 5) {
       case 0:
         c.killClient(1);
