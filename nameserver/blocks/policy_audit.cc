@@ -99,6 +99,7 @@ void PolicyAudit::rowAdded(meta::Store& store, InodeId ino, uint64_t index, Byte
   if (knowsStrongest && lastWritten_.second.accepts(meta::poolOf(store, chain))) return;
   auto old = store.row(ino, index).orDefault({});
   if (old.block == row.block && old.allocated() >= row.allocated()) return;
+  if (!outdatedPass(chain)) chains_[chain].finished.began = now_;  // it was right until now
   chains_[chain].changed = ++now_;
   if (file.nlink > 1) allDirectoriesChanged_ = now_;
   if (file.nlink == 1)

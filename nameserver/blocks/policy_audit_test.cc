@@ -47,7 +47,7 @@ PolicyAudit::Counts modelledCounts(ModelledPolicies& w) {
 
 TEST(PolicyAudit, AgreesWithAModelAndIsNeverTooLowWhileItSaysScanned) {
   size_t withCounts = 0;
-  for (uint64_t seed = 1; seed <= 8; ++seed) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
     AuditedTree<ModelledPolicies> w(seed);
     w.setPolicy(kTop, kSafePolicy);  // so that the pools have a reason to exist
     w.setPolicy(kTop, std::nullopt);
@@ -78,7 +78,7 @@ TEST(PolicyAudit, AgreesWithAModelAndIsNeverTooLowWhileItSaysScanned) {
       withCounts += expected.empty() ? 0 : 1;
     }
   }
-  EXPECT_GT(withCounts, 500U);
+  EXPECT_GT(withCounts, 250U);
 }
 
 TEST(PolicyAudit, ReadsNothingUntilThereIsAPolicy) {

@@ -116,11 +116,14 @@ TEST(Policies, SettingOneChecksItsArgumentsAndMayBeRepeated) {
   EXPECT_EQ(w.setPolicy(top, kSafePolicy, StoragePolicy()), Errno::OK);
   EXPECT_EQ(w.setPolicy(top, kSafePolicy, StoragePolicy()), Errno::OK);
 
-  auto counter = meta::key(meta::MetaKey::POLICY, 0);
-  w.store.put(meta::Table::META, counter, meta::encodeNumber(kPoliciesMax));
+  auto setCounter = [&w](uint64_t count) {
+    for (auto* kv : {&w.kv, &w.twinKv})
+      meta::Store(*kv).put(meta::Table::META, meta::key(33, 0), meta::encodeNumber(count));
+  };
+  setCounter(kPoliciesMax);
   EXPECT_NE(w.problems().find("storage policies do not match"), std::string::npos);
   EXPECT_EQ(w.setPolicy(kTop, kSafePolicy), Errno::NO_SPACE);
-  w.store.put(meta::Table::META, counter, meta::encodeNumber(1));
+  setCounter(1);
 }
 
 TEST(Policies, FsckFindsOneOfARemovedDirectory) {
