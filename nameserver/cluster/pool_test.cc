@@ -232,7 +232,8 @@ TEST(Pools, FurtherOnesFitIntoAFullViewOnlyUpToItsLimit) {
   }
   capnp::MallocMessageBuilder message;
   toWire(view, message.initRoot<schema::View>());
-  EXPECT_LT(message.sizeInWords() * sizeof(capnp::word), kFrameBytesMax * 2 / 3);
+  // With a far pointer for each chain. The last quarter is for the stores.
+  EXPECT_LT(message.sizeInWords() * sizeof(capnp::word), kFrameBytesMax * 3 / 4);
 }
 
 TEST(Pools, AutoNeverLowersTheCountOfAChain) {
