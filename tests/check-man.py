@@ -51,7 +51,7 @@ def offered(*command):
 
 def verbs(*command):
     text = subprocess.run(command + ('--help',), capture_output=True, text=True, check=True).stdout
-    groups = re.findall(r'^[A-Z][A-Za-z ]*commands:\n((?:.+\n)+)', text, flags=re.M)
+    groups = re.findall(r'^[A-Z][A-Za-z, ]*commands:\n((?:.+\n)+)', text, flags=re.M)
     return re.findall(r'^  ([\w-]+) ', ''.join(groups), flags=re.M)
 
 

@@ -289,7 +289,7 @@ cluster's root. Summaries go to standard error. It needs a server's key, and rea
 *dfs lost ls* [_DIR_]
 	List the names, up to 256 for each file, with its unreadable bytes.
 	A file is _lost_ if all stores that could have the data have answered, and _unavailable_ if
-	one is down. *dfs node remove* _STORE_ *--force* turns the second into the first. Snapshots with lost data are named at the end.
+	one is down. Removing that store by force (*dfs node remove*) turns the second into the first. Snapshots with lost data are named at the end.
 
 *dfs lost rm* [_DIR_] [*-y*|*--yes*]
 	Remove the lost files permanently, with their readable parts, and purge the lost files and versions from the trash. Without *--yes* it
@@ -307,7 +307,7 @@ cluster's root. Summaries go to standard error. It needs a server's key, and rea
 Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount may follow.
 
 *dfs node add* _DIR_[*:ssd*|*:hdd*] [*--name* _NAME_] [*--port* _PORT_] [*--new-store*] [*--no-systemd*]
-	Add a store to this machine, which must be in the cluster, as *--store-data* of *dfs init* does. It gets the next unused name and port,
+	Add a store to this machine, which must be in the cluster, as *dfs init* does for each disk. It gets the next unused name and port,
 	and the host, zone and network addresses of the machine's first store. Data is rebalanced to it. It needs root, is rolled back if a step
 	fails, and is safe to repeat. *--new-store* replaces the store that was in _DIR_, whose disk is lost.
 
