@@ -879,7 +879,7 @@ A storage policy sets the replica count and the class of disks for a directory t
 *dfs policy rm* _DIR_... [*-y*]
 	Removes the directory's own policy, and asks as *set* does. The exit code is 4 if it has none.
 
-*dfs policy apply* _DIR_ [*-y*] [*--force*] [*--round* _SIZE_] [*-q*] [*-v*]
+*dfs policy apply* _DIR_ [*-y*] [*--force*] [*--round* _SIZE_] [*-q*|*--quiet*] [*-v*|*--verbose*]
 	Rewrites the misplaced blocks of the files below _DIR_, online, each to its file's policy. Contents and times stay. It shows a plan and
 	asks; without a terminal or *--yes* it stops there. A second run skips what is in place. Exit code 3: the files named on stderr were
 	skipped. Snapshots and old versions keep the old blocks, and copies stop sharing blocks.
