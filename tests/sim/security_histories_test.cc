@@ -202,7 +202,8 @@ TEST(Security, NoRoleCanSendTheNameServersOwnCommands) {
                                              "collectSnapshots",
                                              "correctHoles",
                                              "changeOffsite",
-                                             "setLoadLimit"};
+                                             "setLoadLimit",
+                                             "setPolicy"};
   for (auto field : capnp::Schema::from<schema::Command::Do>().getUnionFields()) {
     std::string name = field.getProto().getName();
     ASSERT_EQ(ofClients.count(name) + ofTheLeader.count(name), 1) << name << " has no row";
