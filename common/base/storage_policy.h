@@ -22,14 +22,14 @@ struct PoolId {
   // PERSISTED, in each chain.
   StorageClass storageClass = StorageClass::ANY;
   uint8_t replicas = 0;  // 0: the cluster's count
-  auto operator<=>(const PoolId&) const = default;
+  auto operator<=>(const PoolId&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct StoragePolicy {
   // PERSISTED. The default value applies where no directory has a policy.
   StorageClass storageClass = StorageClass::ANY;
   uint8_t replicas = 0;  // 0: the cluster's count, whatever that is or becomes
-  auto operator<=>(const StoragePolicy&) const = default;
+  auto operator<=>(const StoragePolicy&) const = default;  // NOLINT(modernize-use-nullptr)
 
   bool isDefault() const { return *this == StoragePolicy(); }
   bool isValid() const;

@@ -33,7 +33,7 @@ struct LinkGroup {
   InodeId quota;  // the nearest
   StoragePolicy policy;
   InodeId origin;  // the inode in the snapshot
-  auto operator<=>(const LinkGroup&) const = default;
+  auto operator<=>(const LinkGroup&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct RollbackStep {
