@@ -10,7 +10,9 @@ struct ThinImage : History {
   // A few bytes in the middle and at the end of each block.
   static constexpr uint64_t kBlocks = 100;
 
-  explicit ThinImage(SimShape shape) : History(shape), file(make(0, "image")) { save("first"); }
+  explicit ThinImage(const SimShape& shape) : History(shape), file(make(0, "image")) {
+    save("first");
+  }
 
   static uint64_t offsetOf(uint64_t i) { return (i + 1) * (kBlockBytes / 2) - 100; }
   void save(const char* text) {

@@ -6,7 +6,8 @@ namespace dfs {
 namespace {
 
 struct Disks : History {
-  explicit Disks(SimShape shape = {.stores = 2, .clients = 2, .replicas = 2}) : History(shape) {}
+  explicit Disks(const SimShape& shape = {.stores = 2, .clients = 2, .replicas = 2})
+      : History(shape) {}
 
   SimDisk& disk(uint32_t i) { return machineOf(storeName(i)).disk; }
   SimDisk::Copy copyWhileStopped(uint32_t i) {

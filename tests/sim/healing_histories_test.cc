@@ -13,7 +13,8 @@ using Order = schema::Admin::Order;
 struct Healed : History {
   static constexpr int kFiles = 40;
 
-  explicit Healed(SimShape shape = {.stores = 3, .clients = 2, .replicas = 2}) : History(shape) {
+  explicit Healed(const SimShape& shape = {.stores = 3, .clients = 2, .replicas = 2})
+      : History(shape) {
     saveAll("first");
   }
 

@@ -216,7 +216,8 @@ void PolicyAdmin::settleClasses() {
 void PolicyAdmin::checkReplicas(const std::string& when) {
   for (uint64_t ms = 0; ms < kClassesHealedMs && !oracle_.wrongReplicas().empty(); ms += 1000)
     cluster_.pass(1000);
-  for (auto& wrong : oracle_.wrongReplicas()) journal_.fail(wrong + ", " + when);
+  auto suffix = ", " + when;
+  for (auto& wrong : oracle_.wrongReplicas()) journal_.fail(wrong + suffix);
 }
 
 void PolicyAdmin::checkHealth(Vfs& vfs, const std::string& when) {
