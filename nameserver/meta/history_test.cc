@@ -149,12 +149,13 @@ TEST(Formats, ThatOfGroupsComesByACommandAndKeepsWhatTheRecordSaid) {
 
 TEST(Formats, AStoreOfANewerOneIsRefusedAndLeftAsItIs) {
   World w;
-  setFormat(w.kv, 15);
+  setFormat(w.kv, kNameStoreFormat + 1);
   auto digest = w.kv.digest();
   KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { StateMachine next(w.kv); })) {
     std::string why = e->getDescription().cStr();
-    EXPECT_TRUE(why.starts_with("the data of this name server is of version 15")) << why;
-    EXPECT_NE(why.find("up to 14"), std::string::npos) << why;
+    auto found = std::to_string(kNameStoreFormat + 1), known = std::to_string(kNameStoreFormat);
+    EXPECT_TRUE(why.starts_with("the data of this name server is of version " + found)) << why;
+    EXPECT_NE(why.find("up to " + known), std::string::npos) << why;
   } else {
     ADD_FAILURE() << "it was opened";
   }
