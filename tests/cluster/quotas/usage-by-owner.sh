@@ -45,7 +45,9 @@ rm -r "${P:?}"/* "$M1"/elsewhere/*
 equal "$(owners "$DFS" du --history "$P")" "$all"
 equal "$(owners user_dfs 1502 du --history "$P")" "$(grep ^1502 <<< "$all")"
 equal "$(owners user_dfs 1501 du --history "$ROOT/restricted")" "$(grep ^1501 <<< "$all")"
-[ "$(ask status --json | jq .space.bytesReclaimable)" -ge $((8 * MIB)) ] || fail "$(ask status --json | jq .space)"
+is_reclaimable() { [ "$(ask status --json | jq .space.bytesReclaimable)" -ge $((8 * MIB)) ]; }
+# The figure is corrected by a background scan, and the last one may have seen the history that still shared the large file's blocks.
+until_true 60 is_reclaimable || fail "$(ask status --json | jq .space)"
 user 1503 dd if=/dev/urandom of="$P/version" bs=$MIB count=1 status=none
 "$DFS" trash purge "$M1" --yes > /dev/null
 echo new > "$P/version"
