@@ -66,11 +66,43 @@ Refusal refusalFor(const kj::Exception& failure) {
   return {500, "the gateway has failed; its log says more"};
 }
 
-void refuseOutdatedPage(const Request& request, const std::string& secret) {
+void refuseOutdatedPage(const Request& request, const Target& target, const std::string& secret) {
   // A browser's tabs share one cookie, and with another token the same path is another file.
-  auto ofPage = request.fields["dfs-page-token"];
-  if (!ofPage.empty() && ofPage != tokenIdBehind(secret))
+  auto id = tokenIdBehind(secret);
+  auto ofScript = request.fields["dfs-page-token"];
+  if (!ofScript.empty() && ofScript != id)
     refuse(409, "your login has changed since this page was loaded; reload it");
+  if (onlyReads(request.method)) return;
+  // A form that names no token is on a page of an older gateway, and may be of any login.
+  auto ofForm = target.query.find(page::kPageTokenField);
+  if (ofForm != target.query.end() ? ofForm->second != id
+                                   : isLoginSecret(secret) && isNavigation(request)) {
+    refuse(409,
+           "your login has changed since that page was loaded, so nothing was done; go back and "
+           "reload it");
+  }
+}
+
+page::Context contextBeforeLogin(const std::string& secret) {
+  // Also a user whose directory is gone can log in or out.
+  page::Context context;
+  if (isLoginSecret(secret)) context.login = page::Login::COOKIE;
+  if (secret.empty()) context.login = page::Login::VISITOR;
+  context.tokenId = tokenIdBehind(secret);
+  return context;
+}
+
+kj::Promise<Tree> servedTree(TreeHost& host, const Identity& identity, bool isVisitor) {
+  // The path is not named: a token's holder knows it only as "/".
+  kj::Promise<Tree> tree = treeOf(host, identity);
+  return tree.catch_([isVisitor](kj::Exception&& failure) -> Tree {
+    auto refusal = refusalIn(failure);
+    if (!refusal || refusal->status != 404) kj::throwFatalException(kj::mv(failure));
+    refuse(404, isVisitor ? "the directory for visitors was renamed or removed; log in, or ask an "
+                            "administrator to put it back or to change --anonymous-path"
+                          : "this token's directory was renamed or removed; have it put back, or "
+                            "ask for a new token");
+  });
 }
 
 class RunningGateway final : public Gateway {
@@ -144,13 +176,17 @@ class RunningGateway final : public Gateway {
     auto target = parseTarget(request.url);
     if (auto open = answerAnybody(request, target)) co_return kj::mv(*open);
     if (isLoginRoute(target.names)) {
+      auto cookie = loginCookieOf(request, door_);
+      if (target.names.back() == "logout" && !cookie.empty()) {
+        context = contextBeforeLogin(cookie);
+        refuseOutdatedPage(request, target, cookie);
+      }
       co_await cluster_.whenReady();
       co_return co_await answerLoginRoute(services_, door_, request);
     }
     auto secret = secretOf(request, door_);
-    refuseOutdatedPage(request, secret);
-    // Also a user whose directory is gone can log out.
-    if (isLoginSecret(secret)) context.login = page::Login::COOKIE;
+    context = contextBeforeLogin(secret);
+    refuseOutdatedPage(request, target, secret);
     auto call = co_await logIn(request, kj::mv(target), kj::mv(secret));
     if (!call->identity.isNamed() && isNavigation(request)) {
       std::set<uint32_t> uids{call->identity.caller.uid};
@@ -195,7 +231,7 @@ class RunningGateway final : public Gateway {
     // The way to any other directory counts by itself. No limit may delay its own removal.
     if (identity.subtree.empty() && !(identity.admin && isLoadRoute(target.names)))
       co_await chargeRequest(services_, identity.caller.uid);
-    auto tree = co_await treeOf(host_, identity);
+    auto tree = co_await servedTree(host_, identity, secret.empty());
     auto at = snapNameAskedFor(target, env_.clock.wallTime());
     if (namesSnapshot(at) && identity.history) {
       auto found = co_await tree.findAt(pathOf(target.names), at);

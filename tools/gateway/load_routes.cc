@@ -56,9 +56,17 @@ LoadCounts ratesIn(const Form& form) {
           rate("write", parseByteRate, kByteRateForms)};
 }
 
+std::string machineIn(const Call& call, const Form& form) {
+  auto typed = form.text("machine"), digits = form.text("machine-hex");
+  if (!typed.empty() && !digits.empty()) refuse(400, "give either machine or machine-hex");
+  auto name = typed.empty() ? hexDecoded(digits) : call.typedName(typed);
+  if (name.find('\0') != name.npos) refuse(400, "machine contains a NUL");
+  return name;
+}
+
 Task<Response> postLimit(Call& call, Caller caller) {
-  auto form = co_await call.readForm("user, machine, ops, read, write, for");
-  LoadLimit limit{.machine = form.text("machine"), .perSec = ratesIn(form)};
+  auto form = co_await call.readForm("user, machine, machine-hex, ops, read, write, for");
+  LoadLimit limit{.machine = machineIn(call, form), .perSec = ratesIn(form)};
   auto forSec = uint32_t(form.seconds("for").value_or(0));
   auto user = form.text("user");
   if (user.empty() == limit.machine.empty()) refuse(400, "name either a user or a machine");

@@ -1,13 +1,16 @@
 """Logins, moving, finding, tokens and administration in Chromium. It takes the arguments of page.py, and a second gateway in OTHER_URL."""
+import json
 import os
 import shutil
 import subprocess
 import wave
+from urllib.parse import quote
+from urllib.request import Request, urlopen
 
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
-from page import DFS, DOWNLOADS, FOLDER, ODD, TOKEN, URL, run
+from page import DFS, DOWNLOADS, FOLDER, ODD, TOKEN, URL, local, run
 
 OTHER_URL = os.environ['OTHER_URL']
 RAW, RAW_SHOWN = b'raw\n\xff', 'raw\\x0a\\xff'
@@ -30,6 +33,15 @@ def submit(b, form, **fields):
 def log_in(b, token, user='nobody'):
     submit(b, '#login', token=token)
     b.shows(user, '.user')
+
+
+def log_in_elsewhere(b, token):
+    tab = b.current_window_handle
+    b.switch_to.new_window('tab')
+    b.get(URL + '/.dfs/login')
+    log_in(b, token)
+    b.close()
+    b.switch_to.window(tab)
 
 
 def logs_in(b):
@@ -89,6 +101,15 @@ def finds(b):
     b.shows('taken', '#listing')
 
 
+def finds_in_a_snapshot_with_an_odd_name(b):
+    for name in ('a b+c', 'a\u200eb'):
+        dfs('snapshot', 'create', TARGET, name)
+        b.get(f'{URL}/{quote(bytes(TARGET.relative_to(FOLDER)))}/?at={quote(name)}&find')
+        b.find('[name=find]').send_keys('taken', Keys.ENTER)
+        b.shows('1 name matches', '#view')
+        assert b.find('tbody a').get_attribute('href').endswith('?at=' + quote(name))
+
+
 def opens_uploads_safely(b):
     (FOLDER / 'page.html').write_text('<script>fetch("/taken", {method: "DELETE"})</script>')
     b.get(URL + '/page.html')
@@ -104,24 +125,58 @@ def opens_uploads_safely(b):
 
 
 def changes_nothing_from_the_tab_of_an_earlier_login(b):
-    def log_in_elsewhere(token):
-        tab = b.current_window_handle
-        b.switch_to.new_window('tab')
-        b.get(URL + '/.dfs/login')
-        log_in(b, token)
-        b.close()
-        b.switch_to.window(tab)
-
     b.get(URL)
-    log_in_elsewhere(dfs('token', 'create', 'nobody', TARGET))
+    log_in_elsewhere(b, dfs('token', 'create', 'nobody', TARGET))
     b.in_row('taken', '[data-do=delete]')
     b.answer('Delete')
     b.shows('your login has changed')
     assert (FOLDER / 'taken').exists() and (TARGET / 'taken').exists()
-    log_in_elsewhere(TOKEN)
+    log_in_elsewhere(b, TOKEN)
     b.in_row('page.html', '[data-do=delete]')
     b.answer('Delete')
     b.shows('Deleted page.html')
+
+
+def sends_no_form_from_the_tab_of_an_earlier_login(b):
+    for folder in (FOLDER, TARGET):
+        subprocess.run('echo text > gone && rm gone', shell=True, check=True, cwd=folder, user='nobody')
+    shutil.chown(TARGET / 'taken', 'nobody')
+    first, tabs = b.current_window_handle, {}
+    for button in ('#upload button', '[aria-label="Restore gone"]', '#selection button', '#logout button'):
+        b.switch_to.new_window('tab')
+        b.tell('Emulation.setScriptExecutionDisabled', value=True)
+        b.get(URL + ('/?deleted' if 'Restore' in button else '/'))
+        tabs[button] = b.current_window_handle
+        if button == '#upload button':
+            b.find('#upload input').send_keys(str(local('taken', b'replaced')))
+        if button == '#selection button':
+            b.in_row('taken', 'input')
+    log_in_elsewhere(b, dfs('token', 'create', 'nobody', TARGET))
+    for button, tab in tabs.items():
+        b.switch_to.window(tab)
+        b.press(button)
+        b.shows('your login has changed', '#reason')
+        if button != '#logout button':
+            b.close()
+    assert (TARGET / 'taken').read_bytes() == bytes(TARGET / 'taken') and not (TARGET / 'gone').exists()
+    b.press('#logout button')  # that of the error page ends the later login
+    log_in(b, TOKEN)
+    b.close()
+    b.switch_to.window(first)
+
+
+def is_told_that_the_folder_is_gone(b):
+    b.get(URL)
+    moved = FOLDER.rename(FOLDER.with_name('moved'))
+    b.in_row('taken', '[data-do=delete]')
+    b.answer('Delete')
+    b.shows('renamed or removed')
+    b.refresh()
+    b.shows('new token', '#reason')
+    b.press('#logout button')
+    b.find('#login')
+    moved.rename(FOLDER)
+    log_in(b, TOKEN)
 
 
 def manages_tokens_and_logs_out(b):
@@ -154,9 +209,9 @@ def edits_quotas_and_schedules(b):
     TARGET.parent.chmod(0o700)
     b.press('header [href="/?quotas"]')
     submit(b, '.fields', settings='/Projects/' + ODD)
-    submit(b, '[action$=set-quota]', bytes='10G')
+    submit(b, '[action*=set-quota]', bytes='10G')
     b.shows('of 10.0 GiB', '#view')
-    submit(b, '[action$=set-schedule]', every='1d', keep='7')
+    submit(b, '[action*=set-schedule]', every='1d', keep='7')
     b.shows('Every 1d', '#view')
     b.look('settings')
     assert '--every 1d --keep 7' in dfs('settings', FOLDER)
@@ -186,10 +241,33 @@ def sees_load_and_limits_it(b):
     b.shows('No limits', '#limits')
 
 
+def administers_odd_names(b):
+    for machine in ('a\x01b', ' a ', r'a\x01b'):
+        dfs('limit', 'set', FOLDER, '--machine', machine, '--ops', '500')
+        b.get(URL + '/.dfs/load')
+        b.press('#limits button')
+        b.answer('Remove')
+        b.shows('No limits', '#limits')
+    b.press('summary')
+    submit(b, '.fields', machine=r'a\x01b', ops='500')
+    b.shows('500 ops/s', '#limits')
+    assert [one['machine'] for one in json.loads(dfs('limit', 'ls', FOLDER, '--json'))['limits']] == ['a\x01b']
+    for name in (b'\xff', rb'\xff'):
+        (FOLDER / os.fsdecode(name)).mkdir()
+        b.get(f'{URL}/Projects/{quote(name)}/?quotas')
+        submit(b, '.fields')
+        b.until(lambda: b.current_url == f'{URL}/Projects/{quote(name)}/?settings')
+    (FOLDER / os.fsdecode(b'\xff/inner')).touch()
+    b.get(URL + '/.dfs/tokens')
+    submit(b, '.fields', path=r'/Projects/\xff')
+    inside = Request(URL, headers={'Authorization': 'Bearer ' + b.find('#secret').get_property('value')})
+    assert [one['name'] for one in json.load(urlopen(inside))['entries']] == ['inner']
+
+
 def works_without_scripts(b):
     b.tell('Emulation.setScriptExecutionDisabled', value=True)
     b.get(URL + '/Projects/?settings')
-    submit(b, '[action$=set-quota]', inodes='5k')
+    submit(b, '[action*=set-quota]', inodes='5k')
     b.shows('of 5000', '#view')
     b.get(URL + '/.dfs/tokens')
     submit(b, '.fields')
@@ -200,6 +278,6 @@ def works_without_scripts(b):
 
 if __name__ == '__main__':
     run(logs_in)
-    run(is_still_logged_in_and_sees_names, moves_on_a_phone, finds, opens_uploads_safely,
-        changes_nothing_from_the_tab_of_an_earlier_login, manages_tokens_and_logs_out, edits_quotas_and_schedules,
-        sees_load_and_limits_it, works_without_scripts)
+    run(is_still_logged_in_and_sees_names, moves_on_a_phone, finds, finds_in_a_snapshot_with_an_odd_name, opens_uploads_safely,
+        changes_nothing_from_the_tab_of_an_earlier_login, sends_no_form_from_the_tab_of_an_earlier_login, is_told_that_the_folder_is_gone,
+        manages_tokens_and_logs_out, edits_quotas_and_schedules, sees_load_and_limits_it, administers_odd_names, works_without_scripts)

@@ -93,6 +93,25 @@ for form in user=1502 ops=5 'user=1502&machine=a&ops=5' 'user=no-such-user&ops=5
 expect 204 /.dfs/limits -d 'user=65534&ops=none'
 holds /.dfs/limits '[.limits[].machine] == ["restricted"]'
 
+say "each form of the pages is bound to the token that it was made for"
+expect 204 '/home/?set-schedule' -d every=1d -d keep=1
+expect 303 /.dfs/login -d "token=$(ask token create 1500:1500 --admin)"
+later=$(field set-cookie | cut -d ';' -f 1)
+browser=(-d '' -H 'Sec-Fetch-Site: same-origin' -H 'Sec-Fetch-Mode: navigate' -H 'Sec-Fetch-Dest: document')
+for path in /home/ '/home/?settings' /.dfs/load /.dfs/tokens; do
+  TOKEN='' expect 200 "$path" -b "$cookie" -H 'Accept: text/html'
+  grep -o 'method="post"[^>]*' body | sed 's/.*action="\([^"]*\)".*/\1/; s/&amp;/\&/g'
+done > actions
+same "$(sort -u actions | wc -l)" 7
+while read -r action; do
+  # Without the field, it is a form of an older gateway's page.
+  for path in "$action" "${action%?page-token=*}"; do
+    TOKEN='' expect 409 "$path" -b "$later" "${browser[@]}" && body_has 'your login has changed'
+  done
+  TOKEN='' answers 409 "$action" -b "$later" -d '' -H "Origin: $URL" || fail "$action passes without Sec-Fetch headers"
+done < <(sort -u actions)
+TOKEN='' expect 303 "$(grep -m 1 logout actions)" "${browser[@]}"
+
 say "a directory's own quota and that for each subdirectory are separate"
 expect 204 '/home/?set-quota' -d bytes=1M -d each=yes
 for bytes in 1G none; do

@@ -86,3 +86,11 @@ cookie=$(log_in "$TOKEN")
 [[ $(field set-cookie) = __Host-*'; Secure' ]] || fail "$(field set-cookie)"
 with "$cookie" 200 /a/b/
 TOKEN='' expect 401 /.dfs/tokens -d ''
+
+say "a directory that is gone"
+gateway six --anonymous nobody --anonymous-path /home/a
+mv "$D" "$D.moved"
+expect 404 / && body_has "this token's directory was renamed or removed"
+TOKEN='' expect 404 / && body_has 'for visitors was renamed or removed'
+touch "$D"
+expect 404 /new -T /dev/null && body_has 'renamed or removed'

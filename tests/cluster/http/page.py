@@ -145,6 +145,37 @@ def renames_odd_names(b):
     assert (FOLDER / '<b>100%.txt').read_bytes() == b'odd'
 
 
+def renames_names_that_look_alike(b):
+    # Both ends are edited. U+EFFF is shown like the byte 0xff, too.
+    for name in (rb'\xff' + b'\xff', b'\xff' + rb'\x5c\x2d', '\uefff\uffffü'.encode(), rb'\xff'):
+        (FOLDER / os.fsdecode(name)).touch()
+        b.refresh()
+        b.in_row(name, '[data-do=rename]')
+        b.find('dialog input').send_keys(Keys.HOME, 'a', Keys.END, 'z', Keys.ENTER)
+        b.shows('Renamed')
+        (FOLDER / os.fsdecode(b'a' + name + b'z')).unlink()
+
+
+def dismisses_a_long_error_on_a_phone(b):
+    name = b'\x01' * 255
+    paths = [FOLDER / os.fsdecode(one) for one in (name, name[1:])]
+    for path in paths:
+        path.touch()
+    b.refresh()
+    b.in_row(name, '[data-do=rename]')
+    b.find('dialog input').send_keys(Keys.END, Keys.BACKSPACE * 4)
+    b.answer('Rename')
+    b.shows('already exists')
+    b.tell('Emulation.setDeviceMetricsOverride', width=320, height=480, deviceScaleFactor=1, mobile=True)
+    assert b.execute_script('return arguments[0].getBoundingClientRect().top > innerHeight / 3', b.find('#message'))
+    b.press('#message button')
+    assert b.find('#message').text == ''
+    b.tell('Emulation.setDeviceMetricsOverride', width=1200, height=900, deviceScaleFactor=1, mobile=False)
+    for path in paths:
+        path.unlink()
+    b.refresh()
+
+
 def replaces_and_restores_a_version(b):
     b.find('#upload input').send_keys(str(local('notes.txt', b'second')))
     b.answer('Replace')
@@ -319,6 +350,7 @@ def run(*steps):
 
 if __name__ == '__main__':
     run(logs_in_and_makes_a_folder, uploads_and_downloads, shows_progress_and_cancels, renames_odd_names,
+        renames_names_that_look_alike, dismisses_a_long_error_on_a_phone,
         replaces_and_restores_a_version, deletes_and_restores, works_without_scripts, says_what_is_wrong,
         pages_through_a_large_folder, filters_and_selects, takes_and_browses_a_snapshot, shows_usage_and_quotas,
         tells_of_a_store_that_stops)

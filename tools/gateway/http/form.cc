@@ -4,6 +4,7 @@
 #include "common/text/time_text.h"
 #include "tools/gateway/http/fields.h"
 #include "tools/gateway/http/refusal.h"
+#include "tools/gateway/page/page.h"
 
 #include <algorithm>
 
@@ -13,6 +14,7 @@ Form::Form(std::string_view encoded, std::string_view knownFields) {
   std::string spaced(encoded);
   std::replace(spaced.begin(), spaced.end(), '+', ' ');
   values_ = parseQuery(spaced);
+  values_.erase(page::kPageTokenField);  // checked with the login
   auto known = itemsOf(knownFields);
   for (auto& [field, value] : values_) {
     if (std::ranges::count(known, field) == 0)

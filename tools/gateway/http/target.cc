@@ -39,6 +39,7 @@ Target parseTarget(std::string_view url) {
   url = withoutHost(url);
   auto path = takeUntil(url, '?');
   Target target{{}, path.empty() || path.ends_with('/'), parseQuery(url)};
+  if (auto hex = target.query.extract("at-hex")) target.query["at"] = hexDecoded(hex.mapped());
   while (!path.empty()) {
     auto part = takeUntil(path, '/');
     if (!part.empty()) checkName(target.names.emplace_back(percentDecoded(part)));
@@ -86,6 +87,12 @@ std::vector<std::string> formValues(std::string_view form, std::string_view key)
     values.push_back(percentDecoded(value));
   }
   return values;
+}
+
+std::string hexDecoded(std::string_view digits) {
+  auto bytes = kj::decodeHex(kj::arrayPtr(digits.data(), digits.size()));
+  if (bytes.hadErrors) refuse(400, "a hex field takes a name in hexadecimal digits");
+  return {bytes.begin(), bytes.end()};
 }
 
 void checkName(std::string_view name) {

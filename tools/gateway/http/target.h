@@ -21,7 +21,7 @@ struct Target {
 };
 
 Target parseTarget(std::string_view url);
-// "/a/b?c=d", or a whole URL, whose scheme and host are passed over.
+// "/a/b?c=d", or a whole URL, whose scheme and host are passed over. The query's at-hex becomes at.
 
 bool isOnHost(std::string_view url, std::string_view host);
 // Ports are not compared: proxies drop them. A bare path is on every host.
@@ -31,6 +31,7 @@ std::string queryText(const Query& query);
 std::string_view queryOf(std::string_view url);  // what follows the "?"
 std::vector<std::string> formValues(std::string_view form, std::string_view key);
 // All values of a field in an HTML form's query or body, where a plus is a space.
+std::string hexDecoded(std::string_view digits);  // a form can send only text, and names are bytes
 
 void checkName(std::string_view name);   // refuses "", ".", "..", '/', NUL and more than 255 bytes
 std::string pathOf(const Names& names);  // "/a/b", as bytes

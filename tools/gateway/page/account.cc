@@ -14,7 +14,7 @@ action="/.dfs/login?next={}" {}><h1>Please log in</h1>{}
 first token with <code>dfs token create</code>.</p></form>{})";
 
 constexpr const char* kTokensPage = R"({}<h1>Tokens</h1><div id="view">{}</div><h2>New token</h2>
-<form class="card fields" method="post" action="/.dfs/tokens" data-submit="createToken">{}
+<form class="card fields" {} data-submit="createToken">{}
 <button class="primary">Create</button></form>
 <p class="quiet">Give each device or program its own token. It acts as you, and ends at the latest
 when the token that you are using now expires or is revoked.</p>{})";
@@ -65,7 +65,7 @@ std::string tokens(const Context& context, const std::vector<TokenRow>& all) {
   if (context.administers) fields += rightField("Administers", "admin");
   return html(kTokensPage, pageBegin(context, "Tokens", Section::TOKENS),
               factsTable("Tokens", {"Token", "Folder", "Rights", "Created", "Expires", ""}, rows),
-              fields, pageEnd())
+              postTo(context, "/.dfs/tokens"), fields, pageEnd())
       .markup();
 }
 

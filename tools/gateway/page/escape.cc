@@ -4,19 +4,38 @@
 
 #include <kj/encoding.h>
 
+#include <optional>
 #include <utility>
 
 namespace dfs::page {
 namespace {
 
-constexpr std::pair<std::string_view, std::string_view> kReplaced[] = {
-    {"&", "&amp;"},
-    {"<", "&lt;"},
-    {">", "&gt;"},
-    {"\"", "&quot;"},
-    {"'", "&#39;"},
-    {"\xef\xbf\xbe", R"(\xef\xbf\xbe)"},  // these two are no characters to XML
-    {"\xef\xbf\xbf", R"(\xef\xbf\xbf)"}};
+using Replacement = std::pair<std::string_view, std::string_view>;
+
+std::string replacedAll(std::string text, std::initializer_list<Replacement> replacements) {
+  for (auto [from, to] : replacements) {
+    for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
+      text.replace(at, from.size(), to);
+    }
+  }
+  return text;
+}
+
+std::string readable(std::string_view bytes) {
+  // These two are no characters to XML.
+  return replacedAll(shown(bytes),
+                     {{"\xef\xbf\xbe", R"(\xef\xbf\xbe)"}, {"\xef\xbf\xbf", R"(\xef\xbf\xbf)"}});
+}
+
+std::optional<char> leadingEscape(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  if (text.size() < 4 || !text.starts_with("\\x")) return {};
+  auto high = kDigits.find(text[2]), low = kDigits.find(text[3]);
+  if (high == kDigits.npos || low == kDigits.npos) return {};
+  auto byte = high * 16 + low;
+  if (byte >= ' ' && byte <= '~' && byte != '\\') return {};
+  return static_cast<char>(byte);
+}
 
 std::string percentEncoded(std::string_view bytes, std::string_view kept) {
   constexpr const char* kDigits = "0123456789ABCDEF";
@@ -36,13 +55,31 @@ std::string percentEncoded(std::string_view bytes, std::string_view kept) {
 }  // namespace
 
 std::string escapeHtml(std::string_view bytes) {
-  auto text = shown(bytes);
-  for (auto [from, to] : kReplaced) {
-    for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
-      text.replace(at, from.size(), to);
-    }
+  return replacedAll(
+      readable(bytes),
+      {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}, {"\"", "&quot;"}, {"'", "&#39;"}});
+}
+
+bool isShownExactly(std::string_view bytes) {
+  return readable(bytes) == bytes;
+}
+
+std::string editable(std::string_view bytes) {
+  std::string text;
+  for (; !bytes.empty(); bytes.remove_prefix(1))
+    text += leadingEscape(bytes) ? R"(\x5c)" : bytes.substr(0, 1);
+  // shown() would take U+EF80 to U+EFFF for single bytes.
+  return readable(replacedAll(text, {{"\xee\xbe", R"(\xee\xbe)"}, {"\xee\xbf", R"(\xee\xbf)"}}));
+}
+
+std::string parseEditable(std::string_view text) {
+  std::string bytes;
+  while (!text.empty()) {
+    auto escaped = leadingEscape(text);
+    bytes += escaped.value_or(text[0]);
+    text.remove_prefix(escaped ? 4 : 1);
   }
-  return text;
+  return bytes;
 }
 
 std::string escapeUrl(std::string_view name) {

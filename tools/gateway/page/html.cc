@@ -82,6 +82,12 @@ std::string urlOf(const std::string& path, bool directory, const std::string& at
   return at.empty() ? url : url + "?at=" + escapeUrl(at);
 }
 
+Html postTo(const Context& context, const std::string& url) {
+  // In the query, so that it is checked before any body is read.
+  return html(R"(method="post" action="{}{}{}={}")", url, url.find('?') == url.npos ? "?" : "&",
+              kPageTokenField, escapeUrl(context.tokenId));
+}
+
 Html icon(const char* name) {
   return html(R"(<svg viewBox="0 0 24 24" aria-hidden="true"><use href="#i-{}"/></svg>)", name);
 }
@@ -124,8 +130,8 @@ Html actionButton(const char* action, const char* symbol, const char* label,
       action, label, label, name, icon(symbol));
 }
 
-Html restoreForm(const std::string& path, const std::string& at, const std::string& what,
-                 std::optional<Kind> replaces) {
+Html restoreForm(const Context& context, const std::string& path, const std::string& at,
+                 const std::string& what, std::optional<Kind> replaces) {
   auto url = urlOf(path, false) + "?restore" + (at.empty() ? "" : "&at=" + escapeUrl(at));
   std::string effect = replaces ? "It replaces the current file." : "";
   if (replaces == Kind::DIRECTORY) {
@@ -133,9 +139,9 @@ Html restoreForm(const std::string& path, const std::string& at, const std::stri
         "It replaces every file in this folder and its subfolders that has changed since, and "
         "brings back deleted ones. Files that were added since stay.";
   }
-  return html(R"(<form class="restore" method="post" action="{}">)"
+  return html(R"(<form class="restore" {}>)"
               R"(<button aria-label="Restore {}" title="{}">{}Restore</button></form>)",
-              url, what, effect, icon("restore"));
+              postTo(context, url), what, effect, icon("restore"));
 }
 
 Html crumbs(const Context& context, bool directory) {
@@ -191,19 +197,24 @@ Html textField(const char* label, const char* name, const std::string& hint,
 }
 
 Html hiddenField(const char* name, const std::string& value) {
-  return html(R"(<input type="hidden" name="{}" value="{}">)", name, value);
+  // A space is trimmed from a form's value, and becomes a plus in a query.
+  bool isPlain = editable(value) == value && value.find(' ') == value.npos;
+  return html(R"(<input type="hidden" name="{}{}" value="{}">)", name, isPlain ? "" : "-hex",
+              isPlain ? value : escapeHex(value));
 }
 
-Html settingsForm(const std::string& url, const Html& fields, const char* button) {
-  return html(R"(<form class="card fields" method="post" action="{}" data-submit="save">{})"
+Html settingsForm(const Context& context, const std::string& url, const Html& fields,
+                  const char* button) {
+  return html(R"(<form class="card fields" {} data-submit="save">{})"
               R"(<button class="primary">{}</button></form>)",
-              url, fields, button);
+              postTo(context, url), fields, button);
 }
 
-Html removalForm(const std::string& url, const Html& hiddenFields, const std::string& what) {
-  return html(R"(<form method="post" action="{}" data-submit="remove">{})"
+Html removalForm(const Context& context, const std::string& url, const Html& hiddenFields,
+                 const std::string& what) {
+  return html(R"(<form {} data-submit="remove">{})"
               R"(<button aria-label="Remove {}">Remove</button></form>)",
-              url, hiddenFields, what);
+              postTo(context, url), hiddenFields, what);
 }
 
 Html settingsLink(const std::string& path) {
@@ -225,8 +236,8 @@ Html pageBegin(const Context& context, const std::string& title, Section section
   if (context.login == Login::VISITOR)
     account = html(R"(<a class="button" href="/.dfs/login">Log in</a>)");
   if (context.login == Login::COOKIE) {
-    account = html(R"(<form id="logout" method="post" action="/.dfs/logout">)"
-                   "<button>Log out</button></form>");
+    account = html(R"(<form id="logout" {}><button>Log out</button></form>)",
+                   postTo(context, "/.dfs/logout"));
   }
   return html(kBegin, title, context.tokenId, tabs,
               context.userName.empty() ? context.user : context.userName, account);

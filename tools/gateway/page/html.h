@@ -41,6 +41,9 @@ template <typename... Parts> Html html(Html::Literal pattern, const Parts&... pa
 
 std::string urlOf(const std::string& path, bool directory, const std::string& at = "");
 
+Html postTo(const Context& context, const std::string& url);
+// The attributes of a form that is POSTed. It is refused once the browser has another login.
+
 Html icon(const char* name);
 Html moment(const std::string& iso);  // scripts turn it into the reader's time
 Html nameCell(const Entry& entry, const std::string& url);  // url: empty for no link
@@ -48,8 +51,8 @@ Html sizeCell(const Entry& entry);
 Html downloadLink(const std::string& url, const std::string& what);
 Html actionButton(const char* action, const char* symbol, const char* label,
                   const std::string& name);  // action: of page.js
-Html restoreForm(const std::string& path, const std::string& at, const std::string& what,
-                 std::optional<Kind> replaces);
+Html restoreForm(const Context& context, const std::string& path, const std::string& at,
+                 const std::string& what, std::optional<Kind> replaces);
 // at: empty for what lies in the trash, or below .snap. replaces: none for the trash.
 Html crumbs(const Context& context, bool directory);
 
@@ -63,8 +66,11 @@ Html factsTable(const char* title, const Row& heads, const std::vector<Row>& row
 Html textField(const char* label, const char* name, const std::string& hint,
                const std::string& value = "");
 Html hiddenField(const char* name, const std::string& value);
-Html settingsForm(const std::string& url, const Html& fields, const char* button);
-Html removalForm(const std::string& url, const Html& hiddenFields, const std::string& what);
+// A value that would not come back exactly is sent in hexadecimal, as the field NAME-hex.
+Html settingsForm(const Context& context, const std::string& url, const Html& fields,
+                  const char* button);
+Html removalForm(const Context& context, const std::string& url, const Html& hiddenFields,
+                 const std::string& what);
 // Both are POSTed; with scripts, without leaving the page.
 Html settingsLink(const std::string& path);
 

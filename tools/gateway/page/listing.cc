@@ -9,7 +9,7 @@ namespace dfs::page {
 namespace {
 
 constexpr const char* kChanges = R"(
-<form id="upload" class="plain" method="post" enctype="multipart/form-data" action="{}">
+<form id="upload" class="plain" enctype="multipart/form-data" {}>
 <input type="file" name="file" multiple required aria-label="Files to upload">
 <button class="primary">Upload</button></form>
 <button class="primary scripted" data-do="upload">{}Upload</button>
@@ -24,7 +24,7 @@ constexpr const char* kWaysBack = R"(
 <button class="primary">Show</button></form></details>)";
 
 constexpr const char* kSelectionAndFilter = R"(<div class="bar">
-<form id="selection" method="post" action="{}"><label class="scripted">
+<form id="selection" {}><label class="scripted">
 <input type="checkbox" id="all" autocomplete="off"><span id="selected"></span></label>
 <button>Download<span class="plain">selected</span></button>{}</form>
 <form id="filter" role="search" action="{}">{}<input type="search" name="filter" value="{}"
@@ -108,7 +108,7 @@ Html selectionAndFilter(const Context& context, const Paging& paging) {
   auto changes =
       html(R"(<button type="button" class="scripted" data-do="moveSelected">Move</button>)"
            R"(<button type="button" class="scripted" data-do="deleteSelected">Delete</button>)");
-  return html(kSelectionAndFilter, archiveUrl(context.path, context.at),
+  return html(kSelectionAndFilter, postTo(context, archiveUrl(context.path, context.at)),
               offersChanges(context) ? changes : Html(), urlOf(context.path, true), kept,
               paging.filter);
 }
@@ -147,13 +147,16 @@ std::string listingRow(const Context& context, const Entry& entry) {
     actions += actionButton("move", "move", "Move", entry.name);
     actions += actionButton("delete", "delete", "Delete", entry.name);
   } else if (context.writable) {
-    actions += restoreForm(path, context.at, entry.name, entry.kind);
+    actions += restoreForm(context, path, context.at, entry.name, entry.kind);
   }
-  return html(R"(<tr data-name="{}" data-bytes="{}" data-modified="{}">{}{}{}<td>{}</td>)"
+  auto exact =
+      isShownExactly(entry.name) ? Html() : html(R"( data-editable="{}")", editable(entry.name));
+  return html(R"(<tr data-name="{}"{} data-bytes="{}" data-modified="{}">{}{}{}<td>{}</td>)"
               "<td class=\"actions\">{}</td></tr>\n",
-              escapeUrl(entry.name), std::to_string(entry.bytes), std::to_string(entry.modified),
-              checkBox(entry.name), nameCell(entry, entry.kind == Kind::OTHER ? "" : url),
-              sizeCell(entry), moment(isoTime(entry.modified)), actions)
+              escapeUrl(entry.name), exact, std::to_string(entry.bytes),
+              std::to_string(entry.modified), checkBox(entry.name),
+              nameCell(entry, entry.kind == Kind::OTHER ? "" : url), sizeCell(entry),
+              moment(isoTime(entry.modified)), actions)
       .markup();
 }
 
@@ -162,8 +165,9 @@ std::string listingHead(const Context& context, const ListingPage& page) {
   auto out = pageBegin(context, context.path);
   out += html(R"(<h1 class="unseen">Files in {}</h1>{})", context.path, crumbs(context, true));
   out += pastBanner(context);
-  auto tools =
-      offersChanges(context) ? html(kChanges, here, icon("upload"), icon("folder")) : Html();
+  auto tools = offersChanges(context)
+                   ? html(kChanges, postTo(context, here), icon("upload"), icon("folder"))
+                   : Html();
   tools +=
       html(R"(<a class="button" id="find" href="{}{}find">{}Find</a>)",
            urlOf(context.path, true, context.at), context.at.empty() ? "?" : "&", icon("find"));

@@ -72,11 +72,12 @@ Html limitsTable(const Context& context, const LimitListing& limits, const UserN
     auto fields =
         ofUser ? hiddenField("user", std::to_string(limit.uid)) : hiddenField("machine", name);
     fields += hiddenField("ops", "none");
-    rows.push_back(
-        {(ofUser ? "User " : "Machine ") + name + (hasClients ? "" : " (not connected)"),
-         limitText(limit.perSec),
-         limit.untilSec == 0 ? Html("Never") : moment(isoTime(limit.untilSec)),
-         context.writable ? removalForm(kLimitsUrl, fields, "the limit of " + name) : Html()});
+    rows.push_back({(ofUser ? "User " : "Machine ") + name + (hasClients ? "" : " (not connected)"),
+                    limitText(limit.perSec),
+                    limit.untilSec == 0 ? Html("Never") : moment(isoTime(limit.untilSec)),
+                    context.writable
+                        ? removalForm(context, kLimitsUrl, fields, "the limit of " + name)
+                        : Html()});
   }
   if (rows.empty()) return html(R"(<p class="quiet">No limits are set.</p>)");
   auto out = factsTable("Limits", {"Applies to", "Limit", "Expires", ""}, rows);
@@ -88,14 +89,14 @@ Html limitsTable(const Context& context, const LimitListing& limits, const UserN
   return out;
 }
 
-Html limitEditor() {
+Html limitEditor(const Context& context) {
   auto fields = textField("User", "user", "name or uid");
   fields += textField("or machine", "machine", "name");
   fields += textField("Operations/s", "ops", "like 500");
   fields += textField("Read/s", "read", "like 50M");
   fields += textField("Write/s", "write", "like 20M");
   fields += textField("For", "for", "like 2h");
-  return html(kLimitEditor, settingsForm(kLimitsUrl, fields, "Set"));
+  return html(kLimitEditor, settingsForm(context, kLimitsUrl, fields, "Set"));
 }
 
 }  // namespace
@@ -103,8 +104,9 @@ Html limitEditor() {
 std::string loadAndLimits(const Context& context, const LoadView& load, const LimitListing& limits,
                           const UserNamer& nameOfUser) {
   return html(kLoadPage, pageBegin(context, "Load", Section::LOAD),
-              limitsTable(context, limits, nameOfUser), context.writable ? limitEditor() : Html(),
-              groupingLinks(load.grouping), loadTable(load, nameOfUser), pageEnd())
+              limitsTable(context, limits, nameOfUser),
+              context.writable ? limitEditor(context) : Html(), groupingLinks(load.grouping),
+              loadTable(load, nameOfUser), pageEnd())
       .markup();
 }
 

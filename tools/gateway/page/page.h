@@ -12,7 +12,7 @@
 //   GET /dir/?archive                           a download; by POST, of the names in fields "hex"
 //   GET /.dfs/, GET /.dfs/NAME                  status(), asset()
 // Forms, which work without scripts. If the request accepts text/html, success is 303 to the
-// directory and failure is error().
+// directory and failure is error(). Their queries also have kPageTokenField.
 //   POST /dir/                                  multipart, each file in a field "file"
 //   POST /path?restore&at=TIME                  a version; without a body
 //   POST /path?restore                          out of the trash, or of the snapshot in the path
@@ -37,6 +37,8 @@ inline constexpr const char* kContentSecurityPolicy =
     "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; "
     "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
+inline constexpr const char* kPageTokenField = "page-token";
+
 enum class Login { UNKNOWN, VISITOR, TOKEN, COOKIE };  // how a request has named its user
 
 struct Context {
@@ -52,7 +54,7 @@ struct Context {
   Login login = Login::UNKNOWN;
   std::string userName = {};  // shown instead of `user`
   bool administers = false;
-  std::string tokenId = {};  // scripts send it back as DFS-Page-Token
+  std::string tokenId = {};  // sent back as DFS-Page-Token by scripts, kPageTokenField by forms
 };
 
 struct Fill {

@@ -42,6 +42,20 @@ TEST(Page, UrlsAreExactAndTextIsReadable) {
   EXPECT_EQ(escapeHtml("<ä&\"'>\n\xff"), "&lt;ä&amp;&quot;&#39;&gt;\\x0a\\xff");
 }
 
+TEST(Page, AnEditableNameComesBackExactly) {
+  // Random sequences of pieces that are escapes, look like them, or combine to characters.
+  const char* pieces[] = {"\\", "\\x", "x", "5c", "ff", "2d", "\n", "\xff", "\xee", "\xef", "\xbf"};
+  std::mt19937 random(1);
+  for (int i = 0; i < 20000; ++i) {
+    std::string name;
+    for (auto count = random() % 7; count > 0; --count)
+      name += pieces[random() % std::size(pieces)];
+    ASSERT_TRUE(isShownExactly(editable(name))) << escapeUrl(name);
+    ASSERT_EQ(parseEditable(editable(name)), name);
+  }
+  EXPECT_EQ(editable("ü\\x2d\\xff\xff"), R"(ü\x2d\x5cxff\xff)");
+}
+
 TEST(Page, NoStringBecomesMarkup) {
   std::string odd = "\"><blink>{}\xff";
   Context context{odd, "//" + odd, odd, true, true};

@@ -39,8 +39,9 @@ std::string versions(const Context& file, const std::vector<PastEntry>& newestFi
     auto first = html(R"(<th scope="row" class="name"><a href="{}">{}{}</a></th>)",
                       urlOf(file.path, past.entry.kind == Kind::DIRECTORY, past.at), icon("clock"),
                       moment(modified));
-    rows += pastRow(file, file.path, past, first,
-                    restoreForm(file.path, past.at, "the version of " + modified, past.entry.kind));
+    rows += pastRow(
+        file, file.path, past, first,
+        restoreForm(file, file.path, past.at, "the version of " + modified, past.entry.kind));
   }
   return html(kPastPage, pageBegin(file, "Versions of " + file.path), crumbs(file, false),
               "Versions", html(kPastTable, "Modified", "Replaced or deleted", rows),
@@ -60,7 +61,7 @@ std::string deleted(const Context& directory, const std::vector<PastEntry>& newe
     auto url = entry.kind == Kind::DIRECTORY ? urlOf(path, true) + "?deleted"
                                              : urlOf(path, false) + "?versions";
     rows += pastRow(directory, path, past, nameCell(entry, url),
-                    restoreForm(path, "", entry.name, std::nullopt));
+                    restoreForm(directory, path, "", entry.name, std::nullopt));
   }
   auto view = rows.empty() ? html(R"(<p class="card empty">No deleted files are kept here.</p>)")
                            : html(kPastTable, "Name", "Deleted", rows);

@@ -23,7 +23,7 @@ std::string quotas(const Context& directory, const std::vector<Quota>& fullestFi
   if (directory.administers) {
     view += html(R"(<form class="card fields" action="/">{})"
                  R"(<button class="primary">Open quota and schedules</button></form>)",
-                 textField("Folder", "settings", "/home/alice", directory.path));
+                 textField("Folder", "settings", "/home/alice", editable(directory.path)));
   }
   auto section = directory.administers ? Section::QUOTAS : Section::FILES;
   return html(R"({}{}<h1>Quotas</h1><div id="view">{}</div><p class="quiet">Administrators set )"

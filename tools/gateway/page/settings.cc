@@ -24,7 +24,7 @@ Html quotaSettings(const Context& directory, const FolderSettings& settings) {
   auto fields = textField("Space", "bytes", "like 10G");
   fields += textField("Items", "inodes", "like 500k");
   fields += html(kQuotaScopeField);
-  out += settingsForm(urlOf(directory.path, true) + "?set-quota", fields, "Set quota");
+  out += settingsForm(directory, urlOf(directory.path, true) + "?set-quota", fields, "Set quota");
   out +=
       html(R"(<p class="quiet">An empty field keeps its limit; <code>none</code> removes it.</p>)");
   return out;
@@ -37,10 +37,11 @@ Html scheduleSettings(const Context& directory, const FolderSettings& settings) 
     auto every = exactDuration(one.everySec);
     auto fields = hiddenField("every", every);
     fields += hiddenField("keep", "none");
-    rows.push_back(
-        {"Every " + every + (one.paused ? " (paused by a retention rule)" : ""),
-         std::to_string(one.keep), one.by,
-         directory.writable ? removalForm(url, fields, "the schedule every " + every) : Html()});
+    rows.push_back({"Every " + every + (one.paused ? " (paused by a retention rule)" : ""),
+                    std::to_string(one.keep), one.by,
+                    directory.writable
+                        ? removalForm(directory, url, fields, "the schedule every " + every)
+                        : Html()});
   }
   auto out = html("<h2>Snapshot schedules</h2>");
   out += rows.empty() ? html(R"(<p class="quiet">This folder has no schedule of its own.</p>)")
@@ -48,7 +49,7 @@ Html scheduleSettings(const Context& directory, const FolderSettings& settings) 
   if (!directory.writable) return out;
   auto fields = textField("Every", "every", "like 1h or 7d");
   fields += textField("Snapshots to keep", "keep", "like 24");
-  out += settingsForm(url, fields, "Set schedule");
+  out += settingsForm(directory, url, fields, "Set schedule");
   out += html(R"(<p class="quiet">Keeping fewer deletes the oldest snapshots of that interval. )"
               "Removing a schedule leaves its snapshots.</p>");
   return out;

@@ -7,8 +7,6 @@
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/routes/usage.h"
 
-#include <kj/encoding.h>
-
 #include <set>
 
 namespace dfs::gateway {
@@ -19,12 +17,7 @@ constexpr uint64_t kDefaultZipEntriesMax = 100'000;
 
 std::set<std::string> namesInForm(std::string_view form) {
   auto names = formValues(form, "name");
-  // A browser's form can send only text, and names are bytes.
-  for (auto& digits : formValues(form, "hex")) {
-    auto bytes = kj::decodeHex(kj::arrayPtr(digits.data(), digits.size()));
-    if (bytes.hadErrors) refuse(400, "hex= takes a name in hexadecimal digits");
-    names.emplace_back(bytes.begin(), bytes.end());
-  }
+  for (auto& digits : formValues(form, "hex")) names.push_back(hexDecoded(digits));
   if (names.size() > page::kEntriesPerPage) refuse(413, "select 1000 entries at most");
   return {names.begin(), names.end()};
 }

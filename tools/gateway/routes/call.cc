@@ -3,6 +3,7 @@
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/version_reader.h"
 #include "fuse-client/vfs/past.h"
+#include "tools/gateway/page/escape.h"
 #include "tools/gateway/state/browser_logins.h"
 
 #include <algorithm>
@@ -80,6 +81,10 @@ Task<std::string> Call::readBody(size_t bytesMax) {
 Task<Form> Call::readForm(const char* knownFields) {
   auto body = co_await readBody(kFormBytesMax);
   co_return Form(std::string(queryOf(request.url)) + "&" + body, knownFields);
+}
+
+std::string Call::typedName(const std::string& text) const {
+  return asks(page::kPageTokenField) ? page::parseEditable(text) : text;
 }
 
 Caller Call::administrator() const {

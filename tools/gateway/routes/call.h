@@ -60,6 +60,7 @@ struct Call {
   }
   Task<std::string> readBody(size_t bytesMax);  // 413; ends with confirmLogin()
   Task<Form> readForm(const char* knownFields);  // likewise; from the query and the body
+  std::string typedName(const std::string& text) const;  // from a page's form, \xHH is a byte
   Task<void> confirmLogin();
   // For after a wait whose length the client chooses. 401: the token or its account is gone. 403:
   // the account has lost a group.

@@ -1,6 +1,7 @@
 // ?settings, ?set-quota and ?set-schedule: what an administrator sets on a directory.
 
 #include "fuse-client/vfs/snapshots.h"
+#include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/routes/usage.h"
@@ -39,7 +40,8 @@ Task<Response> getSettings(Call& call) {
   auto directory = co_await call.administeredDirectory();
   for (auto& typed : formValues(queryOf(call.request.url), "settings")) {
     if (!typed.empty())
-      co_return redirect(302, settingsUrl(joined(call.target.names, subtreeOf(typed))));
+      co_return redirect(
+          302, settingsUrl(joined(call.target.names, subtreeOf(page::parseEditable(typed)))));
   }
   auto usage = co_await limitsOn(call, directory->ino);
   auto schedules = co_await must(call.tree.vfs().snapshots().schedules(directory->ino));

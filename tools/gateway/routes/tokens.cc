@@ -43,9 +43,13 @@ Task<void> checkTokenDirectory(Call& call, Names path) {
 
 Task<Response> postToken(Call& call) {
   auto form = co_await call.readForm("label, path, write, history, admin, for");
-  TokenRequest wanted{
-      form.text("label"),   subtreeOf(form.exact("path")),      form.flag("write"),
-      form.flag("history"), form.flag("admin").value_or(false), form.seconds("for")};
+  auto path = subtreeOf(call.typedName(form.exact("path")));
+  TokenRequest wanted{form.text("label"),
+                      kj::mv(path),
+                      form.flag("write"),
+                      form.flag("history"),
+                      form.flag("admin").value_or(false),
+                      form.seconds("for")};
   co_await checkTokenDirectory(call, wanted.path);
   auto& state = call.services.state;
   auto own = co_await tokenBehind(state, call.secret);

@@ -12,13 +12,8 @@ const chooser = document.querySelector('#upload input');
 const pathOf = (row) => location.pathname + row.dataset.name + (isFolder(row) ? '/' : '');
 const taken = (name) => new Error(`${name} already exists. Choose another name.`);
 
-function encodeRenamed(name, row) {
-  // Bytes of the old name that are shown as \xHH stay those bytes.
-  return encodeURIComponent(name).replace(/%5Cx([0-9a-f]{2})/g, (text, hex) => {
-    const wasByte = nameOf(row).includes(`\\x${hex}`) && !row.dataset.name.includes(text);
-    return wasByte ? `%${hex}` : text;
-  });
-}
+// Like parseEditable() of escape.h, but percent-encoded.
+const encodeEditable = (text) => encodeURIComponent(text).replace(/%5Cx([0189a-f][0-9a-f]|5c|7f)/g, '%$1');
 
 const describe = (rows) => (rows.length === 1 ? nameOf(rows[0]) : `${rows.length} items`);
 
@@ -71,9 +66,11 @@ const actions = {
   },
 
   async rename(row) {
-    const name = await askName(`Rename ${nameOf(row)}`, 'Rename', nameOf(row));
-    if (!name || name === nameOf(row)) return '';
-    if (!await moveTo(row, location.pathname + encodeRenamed(name, row))) throw taken(name);
+    const { editable } = row.dataset; // only of a name that is shown with escapes
+    const old = editable ?? nameOf(row);
+    const name = await askName(`Rename ${nameOf(row)}`, 'Rename', old, editable && 'Name, where \\xff is a byte and \\x5c a backslash');
+    if (!name || name === old) return '';
+    if (!await moveTo(row, location.pathname + (editable ? encodeEditable : encodeURIComponent)(name))) throw taken(name);
     return `Renamed to ${name}.`;
   },
 

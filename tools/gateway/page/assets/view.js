@@ -72,7 +72,7 @@ function replace(view, fresh) {
 export function filterWhileTyping(form) {
   let timer;
   const apply = () => {
-    const kept = location.search.slice(1).split('&').filter((field) => /^(at|sort|order)=/.test(field));
+    const kept = location.search.slice(1).split('&').filter((field) => /^(at|at-hex|sort|order)=/.test(field));
     history.replaceState(null, '', `?${[...kept, `filter=${encodeURIComponent(form.elements.filter.value)}`].join('&')}`);
     refresh().catch((failure) => say(failure.message, 'critical'));
   };
@@ -86,19 +86,19 @@ export function filterWhileTyping(form) {
 }
 
 export async function keepFresh() {
-  for (let failed = false; ;) {
+  for (let problem = ''; ;) {
     await new Promise((resolve) => setTimeout(resolve, LIVE_MS));
     if (document.hidden || !getSelection().isCollapsed) continue; // somebody may be copying a command
     try {
       await refresh();
-      if (failed) say('');
-      failed = false;
+      if (problem) say('');
+      problem = '';
     } catch (failure) {
-      failed = true;
       if (failure.status === 401) location.reload();
       const health = document.querySelector('#health');
       if (health) Object.assign(health, { className: 'banner critical', textContent: 'No answer: what follows is out of date' });
-      say(failure.message, 'critical');
+      if (failure.message !== problem) say(failure.message, 'critical'); // once dismissed, it stays away
+      problem = failure.message;
     }
   }
 }

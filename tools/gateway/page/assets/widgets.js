@@ -9,9 +9,11 @@ export function element(tag, properties, ...children) {
   return made;
 }
 
-// Good news goes by itself; bad news stays until the next message.
+// Good news goes by itself; bad news stays until it is dismissed, or until the next message.
 export function say(text, tone = 'ok') {
-  Object.assign(document.querySelector('#message'), { textContent: text, className: tone });
+  const message = Object.assign(document.querySelector('#message'), { textContent: '', className: tone });
+  if (text) message.append(element('span', {}, text));
+  if (text && ['warn', 'critical'].includes(tone)) message.append(element('button', { onclick: () => say('') }, 'Dismiss'));
   clearTimeout(messageTimer);
   if (text && tone === 'ok') messageTimer = setTimeout(() => say(''), MESSAGE_MS);
 }
@@ -34,12 +36,12 @@ export function choose(title, content, choices, tone = '') {
 }
 
 // Resolves to a name for a file, or '' for none.
-export async function askName(title, action, value = '') {
+export async function askName(title, action, value = '', label = 'Name') {
   const input = element('input', { value, required: true, spellcheck: false, autocapitalize: 'off' });
   input.oninput = () => {
     input.setCustomValidity(/\/|^\.\.?$/.test(input.value) ? 'A name cannot contain "/", or be "." or "..".' : '');
   };
-  const chosen = choose(title, element('label', {}, 'Name', input), [action]);
+  const chosen = choose(title, element('label', {}, label, input), [action]);
   const ending = value.lastIndexOf('.');
   input.setSelectionRange(0, ending > 0 ? ending : value.length);
   return (await chosen) && input.value;
