@@ -117,11 +117,11 @@ GET or HEAD /file
 GET /dir/
 	Returns all entries as JSON, unsorted. If text/html is accepted, returns a page of 1000 entries with links to the other pages,
 	sorted by ?sort=name|bytes|modified and &order=asc|desc. Each page scans the whole directory. With ?filter=_TEXT_ the pages have only
-	names that contain the text, in any case.
+	names that contain the text, in any case and with composed or decomposed accents.
 
 GET /dir/?find=_TEXT_
-	The names in and below the directory that contain the text, in any case, as JSON or a page. With a \* for any text, the whole name must
-	match. It skips what the user may not list, follows no symbolic link, and takes &at=. It stops after 500 matches, 200,000 entries or 20
+	The names in and below the directory that contain the text, compared as by ?filter, as JSON or a page. With a \* for any text, the whole
+	name must match. It skips what the user may not list, follows no symbolic link, and takes &at=. It stops after 500 matches, 200,000 entries or 20
 	seconds, and then says so ("more" in JSON). A user may run up to four searches at once (429).
 
 GET or POST /dir/?archive[=zip|tar]
@@ -158,7 +158,8 @@ POST /path?restore&at=_TIME_
 
 GET /dir/?snapshots, GET /dir/.snap/_NAME_/path, GET /path?at=_NAME_
 	List the snapshots that contain the directory, as JSON or a page, and read one. Of two with the same name, ?at= takes that of the nearer
-	directory. POST with ?restore to either form copies the path back, and removes nothing. All snapshot requests need access to history.
+	directory; ?at-hex= takes the name in hexadecimal.
+	POST with ?restore to either form copies the path back, and removes nothing. All snapshot requests need access to history.
 	If a restore cannot bring back a quota or a schedule, the header DFS-Warning says so, percent-encoded.
 	The list includes the user's snapshots of deleted directories below; ?at= and ?remove-snapshot take their former paths.
 
@@ -190,6 +191,7 @@ POST /.dfs/login, POST /.dfs/logout
 	Exchange the field token for a cookie that all gateways accept for 30 days, and end that login. A token has at most 32 logins; a further
 	one ends the oldest. A change with the cookie needs an Origin or Sec-Fetch-Site header for this origin. Browsers get the login form
 	instead of a Basic challenge. /?basic sends the challenge, for a cluster that is too full to store a login.
+	A page that was loaded with another token than that of the present login can change nothing, nor log out (409).
 
 POST /.dfs/tokens
 	Create a token (201). The optional fields are label (64 bytes), path (within the caller's directory), for (like 90d), and write, history
@@ -209,7 +211,7 @@ GET /.dfs/load[?by=program|user|machine], GET /.dfs/limits
 
 POST /.dfs/limits
 	Replace the limit of the field user or machine with the rates ops, read and write. It expires after the field for, if given. A lone
-	ops=none removes it.
+	ops=none removes it. The field machine-hex takes a machine's name in hexadecimal.
 
 GET /dir/?settings
 	The directory's usage, quota and snapshot schedules, as JSON or a page.
@@ -269,7 +271,8 @@ An ETag changes with the contents. If a program has set the modification time (*
 name, mode or properties, and If-Range needs the ETag instead of a date. A download between two writes of a program gets the file as
 it is at that moment, which may be incomplete.
 
-The path of a token's directory, or of *--anonymous-path*, must not contain a symbolic link (403).
+The path of a token's directory, or of *--anonymous-path*, must not contain a symbolic link (403). If that directory is renamed or removed,
+requests get 404 until there is one at its path again.
 
 ?restore and ?remove-snapshot follow no symbolic link that another user could have placed.
 

@@ -30,11 +30,24 @@ for uid in 1501 1500; do
 done
 same "$(TOKEN=$(ask token create 1500:1500 --read-only) found .dfs)" ''
 
+say "composed and decomposed accents"
+composed=$'caf\xc3\xa9' decomposed=$'cafe\xcc\x81'
+touch "$D/$composed" "$D/$decomposed" "$D/cafe"
+for text in "$composed" "$decomposed" $'C*E\xcc\x81' $'*\xc3\x89'; do
+  same "$(found "$text")" "$(printf '/%s\n' "$composed" "$decomposed" | sort)"
+done
+for text in "$composed" "$decomposed"; do
+  expect 200 / -G --data-urlencode "filter=$text" -H 'Accept: text/html' && body_has '2 names match'
+done
+
 say "in a snapshot"
 before=$(found '*.pdf')
 "$DFS" snapshot create "$D" monday > /dev/null
 touch "$D"/{1..500}.new.pdf
 same "$(found '*.pdf' -d at=monday)" "$before"
+same "$(found '*.pdf' -d at-hex=6d6f6e646179)" "$before"
+TOKEN=$(ask token create 1500:1500 --path /home --no-history) expect 403 '/?find=a&at-hex=6d6f6e646179'
+expect 400 '/?find=a&at-hex=monday'
 
 say "bounds and mistakes"
 same "$(found .new | wc -l) $(jq .more body)" '500 null'

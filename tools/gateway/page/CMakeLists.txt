@@ -11,4 +11,6 @@ endforeach()
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/page_assets.new "${rows}")
 configure_file(${CMAKE_CURRENT_BINARY_DIR}/page_assets.new ${CMAKE_BINARY_DIR}/generated/page_assets.inc COPYONLY)
 
-dfs_library(dfs_page . dfs_reports)
+# GnuTLS loads it anyway. It has no file for pkg-config.
+find_library(DFS_UNISTRING unistring REQUIRED)
+dfs_library(dfs_page . dfs_reports ${DFS_UNISTRING})

@@ -11,6 +11,7 @@ namespace dfs::page {
 
 locale_t utf8Locale();  // lives as long as the process
 bool isUtf8(std::string_view bytes);
-std::u32string caseFolded(std::string_view bytes);  // invalid bytes become U+FFFD
+std::u32string caseFolded(std::string_view bytes);
+// In lower case, with accents composed (NFC). Invalid bytes become U+FFFD.
 
 }  // namespace dfs::page
