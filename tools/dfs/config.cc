@@ -7,6 +7,7 @@
 #include "tools/dfs/verb.h"
 #include "tools/setup/config_file.h"
 
+#include <kj/encoding.h>
 #include <kj/io.h>
 #include <spawn.h>
 #include <sys/mman.h>
@@ -128,6 +129,8 @@ std::vector<std::string> flagsOf(const ConfigRole& role, const std::vector<std::
       failCommand(kExitUsage, "a cluster is made once, by dfs-nameserver --create-only");
     auto& value = values[key] = word.substr(equals + 1);
     if (key == "data" && !value.empty()) value = std::filesystem::absolute(value);
+    if (kj::encodeUtf32(kj::arrayPtr(value.c_str(), value.size())).hadErrors)
+      failCommand(kExitUsage, value + " is not valid UTF-8, which a TOML file requires");
   }
   std::vector<std::string> flags{"--config", "/dev/null"};
   for (auto& [key, value] : values) {

@@ -13,8 +13,8 @@
 #include <fcntl.h>
 #include <kj/debug.h>
 #include <kj/io.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 
 #include <cstring>
 #include <filesystem>
@@ -42,6 +42,36 @@ std::filesystem::path existingPartOf(const std::string& path) {
   return existing;
 }
 
+std::pair<dev_t, std::string> placeOnDisk(const std::string& path) {
+  // The file system, and the path within it. Unlike st_dev, the first is the same for all
+  // subvolumes of btrfs.
+  for (std::filesystem::path point = path;; point = point.parent_path()) {
+    auto found = mountedAt(point);
+    KJ_IF_MAYBE(mount, found) {
+      return {makedev(mount->major, mount->minor),
+              mount->root + path.substr(point == "/" ? 0 : point.string().size())};
+    }
+    if (!point.has_relative_path()) return {0, path};
+  }
+}
+
+void refuseSecondPaths(const std::vector<const Daemon*>& daemons) {
+  // Through a bind mount, or a disk that is mounted twice.
+  std::vector<std::pair<dev_t, std::string>> places;
+  places.reserve(daemons.size());
+  for (auto* daemon : daemons) places.push_back(placeOnDisk(mountPath(daemon->data())));
+  for (size_t inner = 0; inner < places.size(); ++inner) {
+    for (size_t outer = 0; outer < places.size(); ++outer) {
+      if (inner == outer || places[inner].first != places[outer].first) continue;
+      if (daemons[inner]->config.exists() && daemons[outer]->config.exists()) continue;
+      if (!liesWithin(places[inner].second, places[outer].second)) continue;
+      failCommand(kExitUsage, "each daemon needs a directory of its own, but " +
+                                  daemons[inner]->data() + " leads into " + daemons[outer]->data() +
+                                  ". Is a disk mounted twice?");
+    }
+  }
+}
+
 void refuseUnmountedDisk(const Daemon& daemon) {
   auto data = mountPath(daemon.data());
   for (auto& entry : fstabEntries(readWholeFile(kFstab))) {
@@ -57,7 +87,9 @@ void refuseUnmountedDisk(const Daemon& daemon) {
 
 void checkPlaces(const Machine& machine) {
   std::vector<std::string> places;
-  auto add = [&places](const Daemon& daemon) {
+  std::vector<const Daemon*> daemons;
+  auto add = [&](const Daemon& daemon) {
+    daemons.push_back(&daemon);
     places.push_back(mountPath(daemon.data()));
     if (dfsMountHolding(places.back()) == nullptr) return;
     failCommand(kExitUsage, daemon.data() + " is on DFS itself" + chooseAnother(daemon));
@@ -75,6 +107,7 @@ void checkPlaces(const Machine& machine) {
                       .cStr());
     }
   }
+  refuseSecondPaths(daemons);
 }
 
 void checkNewData(const Daemon& daemon) {
@@ -105,10 +138,9 @@ std::vector<std::string> sharedDiskWarnings(const Machine& machine) {
   std::map<dev_t, std::string> users;
   std::vector<std::string> warnings;
   auto add = [&](const Daemon& store, bool isNew) {
-    struct stat status {};
-    if (stat(existingPartOf(store.data()).c_str(), &status) != 0) return;
-    auto [user, isFirst] = users.emplace(status.st_dev, store.data());
-    if (isFirst || !isNew) return;
+    auto device = placeOnDisk(mountPath(store.data())).first;
+    auto [user, isFirst] = users.emplace(device, store.data());
+    if (device == 0 || isFirst || !isNew) return;
     warnings.push_back(store.data() + " is on the same file system as " + user->second +
                        ", so their stores share its space and fail together. Is a disk not "
                        "mounted?");

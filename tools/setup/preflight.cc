@@ -246,7 +246,9 @@ void Preflight::checkNameFree(const std::string& kind,
   if (isFree() || waitUntil(kDeathNoticedMs, [&]() { return cluster_.refresh() && isFree(); }))
     return;
   failCommand(kExitUnsafe, "the cluster has a running " + kind + " " + namesake()->name +
-                               " already; give this machine another name with --name");
+                               " already; give " +
+                               (request_.onlyStores ? "the new one" : "this machine") +
+                               " another name with --name");
 }
 
 void Preflight::checkNewMember(bool leftOut) {

@@ -22,6 +22,9 @@ say "bad input"
 refused host1 4 'in no cluster' "dfs node add /srv/slow/dfs"
 refused host1 2 'given twice' "dfs init $disks --store-data /srv/fast/../slow/dfs"
 refused host1 2 'directory of their own' "dfs init $disks --store-data /srv/slow/dfs/inner"
+on host1 "mkdir /srv/again && mount --bind /srv/fast /srv/again"
+refused host1 2 'mounted twice' "dfs init $disks --store-data /srv/again/dfs"
+refused host1 2 'mounted twice' "dfs init $disks --store-data /srv/again/dfs/inner"
 refused host1 2 'name a directory' "dfs init --store-data :ssd"
 refused host1 8 'holds other files' "dfs init $disks --store-data /usr/include"
 on host1 "echo '/dev/sdz /srv/third ext4 nofail' > /etc/fstab"
@@ -37,11 +40,21 @@ invitation=$(said_join 1)
 status_is host1 "s['chains']['total'] == s['chains']['full'] and all(o['chains']['serving'] == s['chains']['total'] for o in s['stores'])" ||
   fail "the first chains lack a disk: $(on host1 "dfs node ls")"
 on host1 "head -c 3M /dev/urandom | tee $ROOT/large > /mnt/dfs/large && echo small > /mnt/dfs/small && dfs sync /mnt/dfs"
+refused host1 2 'mounted twice' "dfs node add /srv/again/dfs"
+refused host1 1 'not valid UTF-8' "dfs node add /srv/third/\$'\\xff'"
 
 say "a store that does not start undoes the others"
 on host3 "sed -i 's,^ExecStart=.*,ExecStart=false,' /etc/systemd/system/dfs-storaged@.service"
 refused host3 1 'store host3-b does not start' "dfs join $invitation $disks --no-nameserver --no-mount"
 stores_are host1:ssd host1-b:hdd
+truncate -s 1G "$ROOT/btrfs"
+if on host3 "mkfs.btrfs -q $ROOT/btrfs && mount -o loop $ROOT/btrfs /srv/third && btrfs subvolume create /srv/third/a" &> /dev/null; then
+  refused host3 1 'not valid UTF-8' "dfs join host1 --store-data /srv/third/\$'\\xff' --store-data /srv/third/a --no-nameserver --no-mount"
+  also_said '^warning: /srv/third/a is on the same file system'
+  on host3 "umount /srv/third"
+else
+  skip_part "btrfs is not available"
+fi
 with_systemd host3
 
 say "two more"
