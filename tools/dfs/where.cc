@@ -1,5 +1,9 @@
+#include "common/host/mounts.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
+#include "common/text/size_text.h"
+#include "common/text/split.h"
+#include "fuse-client/vfs/vfs.h"
 #include "tools/dfs/aside.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/policies.h"
@@ -8,11 +12,14 @@
 #include <errno.h>
 #include <kj/debug.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <cstring>
 #include <iostream>
 #include <memory>
+#include <sstream>
 
 namespace dfs {
 namespace {
@@ -21,31 +28,52 @@ using Json = nlohmann::json;
 
 constexpr uint64_t kNone = 0;  // no inode has that number
 
-uint64_t inodeInMount(const std::string& path) {
+void noteSymbolicLink(const std::string& path) {
+  std::cerr << "dfs: " << shown(path) << " is a symbolic link; this is not about its target\n";
+}
+
+[[noreturn]] void failUnknown(const std::string& path, const std::string& otherwise) {
+  bool isPast = std::ranges::count(split(path, '/'), kSnapName) > 0;
+  failCommand(kExitNotFound,
+              isPast ? path + ": only current files can be shown, not those in .snap" : otherwise);
+}
+
+uint64_t inodeInMount(const std::string& given) {
+  auto path = placeOf(given);
+  auto mount = dfsMountHolding(path).orDefault(MountLine());
+  if (given.ends_with("/")) path += "/";
   Aside asking([&path]() {
     struct stat st {};
-    return std::to_string(lstat(path.c_str(), &st) == 0 ? static_cast<int64_t>(st.st_ino) : -errno);
+    int error = lstat(path.c_str(), &st) == 0 ? 0 : errno;
+    return std::string(kj::str(error, ' ', st.st_dev, ' ', st.st_ino, ' ', st.st_mode).cStr());
   });
   auto told = asking.within(kGlanceMs);
   if (told == nullptr) {
     failCommand(kExitTimeout, "the mount of " + path +
                                   " does not answer; `dfs status` shows which servers are down");
   }
-  auto answer = strtoll(KJ_ASSERT_NONNULL(told).c_str(), nullptr, 10);
-  if (answer == -ENOENT || answer == -ENOTDIR) return kNone;
-  if (answer < 0) failOnPath(path, static_cast<int>(-answer));
-  return static_cast<uint64_t>(answer);
+  int error = 0;
+  struct stat st {};
+  std::istringstream(KJ_ASSERT_NONNULL(told)) >> error >> st.st_dev >> st.st_ino >> st.st_mode;
+  if (error == ENOENT || error == ENOTDIR) return kNone;
+  if (error != 0) failOnPath(path, error);
+  // Another file system's inode number may be that of some file here.
+  if (st.st_dev != makedev(mount.major, mount.minor))
+    failCommand(kExitNotFound, given + ": a symbolic link on the way leaves the mount");
+  if (S_ISLNK(st.st_mode)) noteSymbolicLink(given);
+  return st.st_ino;
 }
 
 uint64_t inodeOf(ClusterClient& cluster, const Where& where) {
   // Inside a mount the inode number is the file's own; otherwise the path is one of the cluster, from its root.
-  if (where.root.empty() && where.nameservers.empty()) return inodeInMount(placeOf(where.path));
+  if (where.root.empty() && where.nameservers.empty()) return inodeInMount(where.path);
   auto request = cluster.admin().resolveRequest();
   request.setPath(kj::StringPtr(where.path.c_str()).asBytes());
   auto answer = cluster.ask(request.send());
   if (answer.getErr() == Errno::NO_ENT || answer.getErr() == Errno::NOT_DIR) return kNone;
   KJ_REQUIRE(answer.getErr() == Errno::OK, "the name server refuses this path", where.path.c_str(),
              nameOf(answer.getErr()));
+  if (answer.getAttr().getKind() == schema::Kind::SYMLINK) noteSymbolicLink(where.path);
   return answer.getAttr().getIno();
 }
 
@@ -110,9 +138,7 @@ void printBlock(const View& view, const FileBlock& block, StoragePolicy policy) 
 int run(const Where& where, bool json) {
   ClusterClient cluster(where);
   auto ino = inodeOf(cluster, where);
-  if (ino == kNone) {
-    failCommand(kExitNotFound, "there is no " + where.path);
-  }
+  if (ino == kNone) failUnknown(where.path, "there is no " + where.path);
   auto view = cluster.view();
   std::vector<FileBlock> blocks;
   StoragePolicy policy;
@@ -124,8 +150,7 @@ int run(const Where& where, bool json) {
     request.setCount(kRowsPerAnswerMax);
     auto answer = cluster.ask(request.send());
     if (answer.getErr() == Errno::NO_ENT || answer.getErr() == Errno::STALE) {
-      failCommand(kExitNotFound,
-                  "the name server does not know " + where.path + " (yet); `sync` it");
+      failUnknown(where.path, "the name server does not know " + where.path + " (yet); `sync` it");
     }
     KJ_REQUIRE(answer.getErr() == Errno::OK, "the name server does not know this inode", ino);
     if (next == 0) policy = fromWire(answer.getPolicy());
@@ -143,7 +168,8 @@ int run(const Where& where, bool json) {
     std::cout << dumped(all) << "\n";
     return kExitOk;
   }
-  std::cout << shown(where.path) << ": inode " << ino << ", " << blocks.size() << " blocks\n";
+  std::cout << shown(where.path) << ": inode " << ino << ", "
+            << counted(blocks.size(), "block", "blocks") << "\n";
   std::cout << "  policy: " << describePolicy(policy) << "\n";
   for (auto& block : blocks) printBlock(view, block, policy);
   return kExitOk;

@@ -5,11 +5,13 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/name_text.h"
+#include "common/text/shell_text.h"
 #include "common/text/size_text.h"
 #include "fuse-client/vfs/quotas.h"
 #include "tools/files/refusal.h"
 
 #include <algorithm>
+#include <cstring>
 
 namespace dfs {
 namespace {
@@ -149,7 +151,10 @@ std::string describePolicy(StoragePolicy policy) {
 }
 
 std::string applyCommand(const Operand& directory) {
-  return "`dfs policy apply " + directory.given + "`";
+  auto word = (directory.given.starts_with("-") ? "./" : "") + directory.given;
+  auto isPlain = [](unsigned char c) { return isalnum(c) != 0 || strchr("/._-:", c) != nullptr; };
+  if (!std::ranges::all_of(word, isPlain)) word = shellQuoted(word);
+  return "`dfs policy apply " + word + "`";
 }
 
 void explainPolicyRefusal(const Operand& operand, Errno err) {

@@ -35,6 +35,11 @@ equal "$(fields '.own, .source, .hostFailures, .bytesFree > 0' policy show tree/
 ends_with 0 'set on  *tree/db$' "$DFS" policy show tree/db
 ends_with 0 '^3  *hdd .* tree/db$' "$DFS" policy ls tree
 equal "$(fields .path policy ls tree)" "tree/db tree/db/logs"
+mkdir './-a b'
+fill './-a b/f' 1
+sync './-a b/f'
+ends_with 0 "dfs policy apply './-a b'" "$DFS" policy set --replicas 3 -- '-a b'
+rm -r './-a b'
 ends_with 3 'No such file' policy set none private/inner --class ssd
 echo new | tee tree/db/f > tree/db/logs/f
 equal "$(placed tree/db/f) $(placed tree/db/logs/f)" "hdd,hdd,hdd ssd,ssd"
@@ -43,6 +48,17 @@ say "where"
 ends_with 0 'policy: 3 replicas, class hdd' "$DFS" where tree/db/before
 grep -q 'pool hdd/default .* hdd  MISPLACED' "$ROOT/said" || fail "$(cat "$ROOT/said")"
 equal "$("$DFS" where tree/db/f --json | jq -c '[.policy.class, (.blocks[] | .pool.replicas, .misplaced)]')" '["hdd",3,false]'
+ln -s tree/db link
+ln -s /etc outside
+ends_with 0 'link is a symbolic link' "$DFS" where link
+ends_with 0 'link is a symbolic link' ask where /link
+ends_with 0 'policy: 3 replicas' "$DFS" where link/
+ends_with 0 ', 1 block$' "$DFS" where link/f
+ends_with 4 'leaves the mount' "$DFS" where outside/passwd
+snapshot create tenant s
+ends_with 4 'only current files' "$DFS" where tenant/.snap/s/inner
+snapshot rm tenant s
+rm link outside
 ends_with 0 'not affected' ask replicas 1
 
 say "lowering redundancy"
