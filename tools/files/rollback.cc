@@ -129,10 +129,16 @@ Task<std::optional<Spot>> rollbackTarget(Job& job, const FileOptions& options, O
     if (!spot.inode || (*spot.inode)->ino != own->directory) failErrno(place.given, kRedirected);
     co_return spot;
   }
-  auto missing = options.dryRun ? MissingParents::REFUSE : MissingParents::CREATE;
   auto spot = co_await job.remote().answered<Outcome<Spot>>(
-      locateRollbackTarget(job.tree(), place.path, options.snapshot, missing));
-  if (options.dryRun && spot.err() == Errno::NO_ENT) co_return std::nullopt;
+      locateRollbackTarget(job.tree(), place.path, options.snapshot, MissingParents::REFUSE));
+  if (spot.err() == Errno::NO_ENT) {
+    job.progress().say(place.given +
+                       ": missing directories above it are created with mode 0700, and without "
+                       "their former storage policies and quotas; check with `dfs policy show`");
+    if (options.dryRun) co_return std::nullopt;
+    spot = co_await job.remote().answered<Outcome<Spot>>(
+        locateRollbackTarget(job.tree(), place.path, options.snapshot, MissingParents::CREATE));
+  }
   if (!spot.ok()) failErrno(place.given, spot.err());
   co_return kj::mv(*spot);
 }

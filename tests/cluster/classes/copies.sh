@@ -108,6 +108,11 @@ has 2 safe/clone/{db,tmp}/f safe/restored
 rm -r project/tmp
 ends_with 0 'policy.* is gone.*an administrator' user_dfs 1500 trash restore project/tmp
 has 2 project/tmp/f
+mkdir -p outer/inner
+policy outer 3
+snapshot create outer/inner s
+rm -r outer
+ends_with 0 'without their former storage policies' "$DFS" snapshot restore outer/inner s
 
 say "hard links between policies come back as copies"
 rm -r project/{f,db}
