@@ -243,7 +243,7 @@ Only the leader can say ok: if just a follower answers, the health is unknown.
 
 Shows a file's policy and its blocks, each with its chain, its pool (class/replicas), and the stores that hold it. A block whose pool does
 not meet the policy is marked MISPLACED. With *--root* or *--nameserver* the path is relative to the
-cluster's root. Data that has not been synced yet is not shown.
+cluster's root. Data that has not been synced yet is not shown, nor are files in .snap. A symbolic link at the end of the path is not followed.
 
 *--json*
 	Print JSON.
@@ -330,7 +330,7 @@ Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount
 	meanwhile.
 
 *-y*, *--yes*
-	Proceed. Without this, *class*, *drain* and *remove* only show their plan.
+	Proceed. Without this, *drain* and *remove* only show their plan.
 
 # DFS CLASSES [PATH]
 
