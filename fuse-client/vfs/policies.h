@@ -70,10 +70,11 @@ class Policies {
   // the call may be repeated. Several files may be converted at once.
   // keeper: an unnamed file, from Vfs::create() with an empty name, that serves nothing else. The
   // replaced blocks are appended to it by reference, so they exist until it is released and
-  // forgotten. One serves any number of files. Release it after a metadata backup.
+  // forgotten. One serves any number of files. Release it after a metadata backup. While it has
+  // kKeeperMark, it outlasts even the session until the leader's next backup.
   // BUSY: a mount that holds the file does not answer; it is not evicted. NO_SPACE: the policy's
   // pools are full. AGAIN: no chain serves that has the old block, or that could take the new one.
-  // IO: a block is unreadable, or the session has ended, and with it the keeper.
+  // IO: a block is unreadable, or the session has ended, and with it the use of the keeper.
 };
 
 }  // namespace dfs

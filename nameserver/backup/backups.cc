@@ -31,6 +31,7 @@ namespace {
 
 constexpr size_t kStores = 3;
 constexpr uint64_t kLookSec = 60;
+constexpr uint64_t kWaiterMsMax = 3'600'000;
 constexpr uint64_t kAnswerMs = 20'000;
 constexpr uint64_t kMarkMs =
     2'000;  // for each of two steps: a cluster in trouble needs its backup most
@@ -110,12 +111,14 @@ kj::Promise<std::string> troubleOf(kj::Promise<Errno> put) {
 
 }  // namespace
 
-Backups::Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions options)
+Backups::Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions options,
+                 BackupWaiter waiter)
     : env_(env),
       kv_(kv),
       queries_(kv),
       cluster_(cluster),
       options_(kj::mv(options)),
+      waiter_(kj::mv(waiter)),
       running_(kj::Promise<void>(run()).eagerlyEvaluate([this](kj::Exception&& e) {
         KJ_LOG(ERROR, "no more backups are made until the next start", e);
         status_.trouble = sentenceOf(e);
@@ -130,6 +133,7 @@ Task<void> Backups::run() {
   auto firstMs = env_.clock.bootMs() + lookSec * 1000;
   std::optional<BackupName> timed;
   uint64_t staleMs = 0;  // by the boot clock, so that a jump replaces no backup (P8)
+  auto waitingSinceMs = env_.clock.bootMs();
   for (;;) {
     bool scrubbed = false;
     for (uint64_t sec = 0; sec < lookSec && !scrubbed; ++sec) {
@@ -147,13 +151,16 @@ Task<void> Backups::run() {
     bool fresh =
         newest && newest->leap == queries_.lastLeap().number && env_.clock.bootMs() < staleMs;
     bool due = damaged || (!fresh && env_.clock.bootMs() >= firstMs);
-    if (every == 0 || !due || env_.clock.bootMs() < retryMs_) continue;
+    if (!waiter_.isWaiting()) waitingSinceMs = env_.clock.bootMs();
+    due = (due && every != 0) || env_.clock.bootMs() >= waitingSinceMs + kWaiterMsMax;
+    if (!due || env_.clock.bootMs() < retryMs_) continue;
     damaged = false;
     auto beganMs = env_.clock.bootMs();
     bool written = co_await backUp();
     if (!written) continue;
     timed = newest;
     staleMs = beganMs + every * 1000;
+    waitingSinceMs = beganMs;
   }
 }
 
@@ -252,6 +259,7 @@ Task<ChainEpochs> Backups::markBeginning() {
 Task<bool> Backups::backUp() {
   auto turn = co_await turn_.alone();
   auto moment = cluster_.moment();
+  auto appliedIndex = queries_.moment().index;
   BackupName name{BackupName::clusterOf(cluster_.view().cluster), moment.leap, moment.index,
                   env_.clock.wallTime().sec};
   auto places = placesOn(chooseStores());
@@ -277,6 +285,7 @@ Task<bool> Backups::backUp() {
   }
   KJ_LOG(INFO, "the metadata is backed up", name.text(), made.bytes, made.tookMs);
   status_ = kj::mv(made);
+  waiter_.backedUp(appliedIndex);
   co_return true;
 }
 

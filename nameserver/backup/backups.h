@@ -15,7 +15,7 @@
 namespace dfs {
 
 struct BackupOptions {
-  uint64_t everySec = 3'600;   // 0: only when a person asks
+  uint64_t everySec = 3'600;   // 0: only when a person asks, or for the BackupWaiter
   uint32_t kept = 3;           // in each place
   std::string directory = {};  // for people; empty: there is none
   std::function<kj::Promise<kj::Own<Disk>>()> openDirectory = {};
@@ -30,9 +30,15 @@ struct BackupStatus {
   uint64_t workMs = 0, writeMs = 0;  // of that: in this server's loop; at the slowest place
 };
 
+struct BackupWaiter {
+  // It holds space until the next backup (J7), and gets one within an hour, whatever the interval.
+  std::function<bool()> isWaiting;
+  std::function<void(uint64_t index)> backedUp;  // one is stored that has the log up to there
+};
+
 class Backups {
  public:
-  Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions options);
+  Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions options, BackupWaiter waiter);
   KJ_DISALLOW_COPY(Backups);
 
   Task<bool> backUp();  // false: it lies nowhere
@@ -64,6 +70,7 @@ class Backups {
   Queries queries_;
   Cluster& cluster_;
   const BackupOptions options_;
+  const BackupWaiter waiter_;
   BackupStatus status_;
   std::set<std::string> damaged_;  // places
   std::map<NodeId, int64_t> scrubEndedSec_;

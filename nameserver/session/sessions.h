@@ -56,6 +56,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   Task<Outcome<LockService::Broken>> breakLocks(SessionId id, FileLock holder, bool force) {
     return locks_.breakLocks(id, holder, force);
   }
+  OrphanReaper& reaper() { return reaper_; }
   TailTrimmer& tails() { return tails_; }
   HoleAudit& holes() { return holes_; }
   BlockVisitor& policyAudit() { return policyAudit_; }

@@ -81,7 +81,8 @@ its ports on a trusted network.
 *--backup-every* _TIME_
 	Interval between metadata backups (1h), like _90s_, _15m_ or _1d_; 0: never. Each backup is written to _backups/_ on three stores,
 	in different failure domains where possible. The first is made a minute after startup. If backups take more than 5 % of a core or of a
-	disk, *dfs status* notes BACKUP_COSTLY; the interval is kept.
+	disk, *dfs status* notes BACKUP_COSTLY; the interval is kept. Whatever the interval, a backup follows within about an hour of a killed
+	*dfs policy apply*, whose replaced blocks are kept until then.
 
 *--backup-dir* _DIR_
 	Also write backups to this directory. It should be on another disk, and cannot be on DFS.

@@ -1,5 +1,6 @@
 // Blocks that change their pool: a small file that grows (J3), and the conversion of files (J7).
 
+#include "common/cluster/keeper_mark.h"
 #include "fuse-client/vfs/offsite.h"
 #include "fuse-client/vfs/policies.h"
 #include "fuse-client/vfs/quotas.h"
@@ -339,6 +340,36 @@ TEST(ConversionHistories, J7OnlyThePlaceOfTheBytesChanges) {
   c.dropKeeper();
   EXPECT_TRUE(c.settlesAt(13, 0));
   EXPECT_EQ(c.fsck(), std::vector<std::string>());
+}
+
+TEST(ConversionHistories, J7AMarkedKeeperOutlastsItsSessionUntilTheNextBackup) {
+  for (uint64_t everySec : {0, 300}) {
+    SCOPED_TRACE(everySec);
+    ConversionHistory c;
+    c.configureName = [everySec](uint32_t, NameServerOptions& options) {
+      options.backups.everySec = everySec;
+    };
+    auto file = c.addSaved("f", size_t{3} * c.kBlock);
+    c.setPolicy(kOnSsds);
+    auto marking =
+        c.vfs(1).setxattr(c.keeper.attr.ino, kKeeperMark, nullptr, Vfs::Replace::EITHER, {});
+    ASSERT_EQ(c.get(kj::mv(marking)), Errno::OK);
+    ASSERT_TRUE(c.get<bool>(c.member(0)->leader()->backups.backUp()));
+    ASSERT_EQ(c.convert(file).err(), Errno::OK);
+    c.killClient(1);
+    c.pass(30'000);
+    c.killNames();
+    c.startNames();
+    c.pass(120'000);
+    EXPECT_EQ(c.blocksOn(StorageClass::HDD), 3U);
+
+    auto& backups = c.member(0)->leader()->backups;
+    auto before = backups.status().newest;
+    auto isFreed = [&c]() { return c.blocksOn(StorageClass::HDD) == 0; };
+    EXPECT_TRUE(c.passUntil(isFreed, everySec == 0 ? 3'700'000 : 300'000));
+    EXPECT_TRUE(backups.status().newest != before);
+    EXPECT_TRUE(c.isIntact(file));
+  }
 }
 
 TEST(ConversionHistories, J7UnderAutoASmallFileGoesToSsds) {

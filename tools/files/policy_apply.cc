@@ -1,12 +1,12 @@
 // dfs policy apply (J7).
 //
 // Invariant: the newest metadata backup names no block that this has freed. So it works in rounds:
-// unnamed files, the keepers, hold the replaced blocks until a backup has been taken. If the
-// process is killed, they go with its session; the next backup, at the latest the one with which
-// the next run begins, restores the invariant.
+// unnamed files, the keepers, hold the replaced blocks until a backup has been taken. They bear a
+// mark until then, so if the process is killed, the leader keeps them until its next backup.
 
 #include "common/async/background_tasks.h"
 #include "common/async/waiting.h"
+#include "common/cluster/keeper_mark.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/name_text.h"
@@ -82,6 +82,8 @@ class Conversion final : public PlacementWalk {
                                              uint64_t offset);
   Task<bool> renewLostKeeper(Slot& slot, uint64_t round);  // true: that round has ended
 
+  Task<OpenFile> newKeeper();
+  Task<void> unmarkKeepers();
   Task<void> backUp(bool isFirst);
   Task<void> beginRound();
   Task<void> endRound();
@@ -107,6 +109,25 @@ class Conversion final : public PlacementWalk {
   BackgroundTasks files_{[this](kj::Exception&& e) { fail(kj::mv(e)); }};
 };
 
+Task<OpenFile> Conversion::newKeeper() {
+  constexpr const char* kWhat = "a temporary file in the root directory";
+  auto keeper = co_await job_.remote().must(job_.tree().create(*root_, "", 0600), kWhat);
+  // As root: an administrator need not be, and only root may set the mark.
+  auto marking = job_.tree().vfs().setxattr(keeper.inode()->ino, kKeeperMark, nullptr,
+                                            Vfs::Replace::EITHER, Caller());
+  co_await job_.remote().must(kj::mv(marking), kWhat);
+  co_return kj::mv(keeper);
+}
+
+Task<void> Conversion::unmarkKeepers() {
+  kj::Vector<kj::Promise<Errno>> removals;
+  for (auto& slot : slots_) {
+    if (!slot.keeper) continue;
+    removals.add(job_.tree().vfs().removexattr(slot.keeper->inode()->ino, kKeeperMark, Caller()));
+  }
+  co_await kj::joinPromises(removals.releaseAsArray());  // a failure only delays the space
+}
+
 Task<void> Conversion::backUp(bool isFirst) {
   job_.progress().name("taking a metadata backup");
   auto failure = co_await attempt(kj::Promise<void>(leader_.backUp()));
@@ -118,7 +139,9 @@ Task<void> Conversion::backUp(bool isFirst) {
                     ". Converted files would be in no backup until the next one; run "
                     "this on a server once `dfs dump --to-stores` works, or use --force");
   }
-  text += ". The existing backups lose the converted files; run `dfs dump --to-stores` on a server";
+  text += options_.force ? ". The existing backups lose the converted files"
+                         : ". The replaced blocks take space until the next one";
+  text += "; run `dfs dump --to-stores` on a server";
   if (!options_.force) failCommand(kExitFailed, text);
   if (!std::exchange(hasWarned_, true)) job_.progress().say("dfs: warning: " + text);
 }
@@ -139,6 +162,7 @@ Task<void> Conversion::endRound() {
   KJ_DEFER(for (auto& slot : slots_) slot.keeper.reset());
   // A step that has failed may have replaced blocks too.
   if (std::exchange(roundSteps_, 0) > 0) co_await backUp(false);
+  co_await unmarkKeepers();
   roundPolicies_.clear();
   if (std::exchange(roundBytes_, 0) > 0) freedByMs_ = nowMs() + kFreedSpaceMs;
 }
@@ -159,8 +183,7 @@ Task<Outcome<ConversionStep>> Conversion::convertPiece(Slot& slot, InodeId file,
   auto shared = co_await roundLock_.shared();
   if (isStopped()) co_return Errno::INTR;
   if (!slot.keeper) {
-    auto made = co_await job_.remote().must(job_.tree().create(*root_, "", 0600),
-                                            "a temporary file in the root directory");
+    auto made = co_await newKeeper();
     slot.keeper.emplace(kj::mv(made));
   }
   ++roundSteps_;

@@ -1,7 +1,10 @@
 #include "nameserver/session/space/orphan_reaper.h"
 
 #include "common/async/retry.h"
+#include "common/cluster/keeper_mark.h"
 #include "nameserver/meta/past_queries.h"
+
+#include <algorithm>
 
 namespace dfs {
 namespace {
@@ -32,9 +35,23 @@ uint64_t OrphanReaper::bytesExpected() {
   uint64_t bytes = 0;
   for (auto ino : queries_.orphans(InodeId(), kInodesPerReapMax)) {
     auto attr = queries_.getattr(ino);
-    if (attr.ok() && !pins_.isPinned(ino)) bytes += attr->allocated;
+    if (attr.ok() && !pins_.isPinned(ino) && !isHeldForBackup(ino)) bytes += attr->allocated;
   }
   return bytes;
+}
+
+bool OrphanReaper::awaitsBackup() const {
+  return std::ranges::any_of(abandonedKeepers_,
+                             [this](auto& one) { return isHeldForBackup(one.first); });
+}
+
+bool OrphanReaper::isMarkedKeeper(InodeId ino) {
+  return queries_.isUnnamed(ino) && queries_.getxattr(ino, kKeeperMark).ok();
+}
+
+bool OrphanReaper::isHeldForBackup(InodeId ino) const {
+  auto found = abandonedKeepers_.find(ino);
+  return found != abandonedKeepers_.end() && found->second > backedUpIndex_;
 }
 
 Task<void> OrphanReaper::run() {
@@ -62,7 +79,12 @@ Task<bool> OrphanReaper::reapSome() {
   std::erase_if(inos, [&](InodeId ino) {
     return used.contains(ino) || pins_.isPinned(ino) || leases_.table().holder(ino);
   });
-  if (stalled_ || inos.empty()) co_return more;
+  if (stalled_) co_return more;
+  for (auto ino : inos) {
+    if (isMarkedKeeper(ino)) abandonedKeepers_.try_emplace(ino, queries_.moment().index);
+  }
+  std::erase_if(inos, [this](InodeId ino) { return isHeldForBackup(ino); });
+  if (inos.empty()) co_return more;
   bool committed = co_await commit(inos);
   co_return committed ? more : false;
 }
@@ -71,8 +93,9 @@ OrphanReaper::Inodes OrphanReaper::candidatesAmong(Inodes orphans) {
   uint64_t bytesFree = UINT64_MAX;  // on the fullest class (J8)
   for (auto storageClass : cluster_.separateClasses())
     bytesFree = std::min(bytesFree, cluster_.classSpace(storageClass).bytesFree);
-  std::erase_if(orphans,
-                [&](InodeId ino) { return pins_.isPinned(ino) || !isWrittenBack(ino, bytesFree); });
+  std::erase_if(orphans, [&](InodeId ino) {
+    return pins_.isPinned(ino) || isHeldForBackup(ino) || !isWrittenBack(ino, bytesFree);
+  });
   // The creator of an O_TMPFILE would disclaim it if the reply has not reached it yet.
   auto unacknowledged = queries_.unheardOf(orphans);
   std::erase_if(orphans, [&](InodeId ino) { return unacknowledged.contains(ino); });
@@ -184,6 +207,7 @@ Task<bool> OrphanReaper::commit(const Inodes& inos) {
   KJ_REQUIRE(err == Errno::OK, "cannot free unlinked inodes", nameOf(err));
   reapedCount_ += inos.size();
   pins_.freed(inos);
+  for (auto ino : inos) abandonedKeepers_.erase(ino);
   co_return true;
 }
 

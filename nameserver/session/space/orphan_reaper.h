@@ -3,7 +3,9 @@
 // then deletes the blocks.
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives run().
-// Invariant: every live session that can see an inode is asked first. No answer keeps the inode.
+// Invariants:
+//   1. Every live session that can see an inode is asked first. No answer keeps the inode.
+//   2. A marked keeper (J7) stays until a backup has begun after its last use, and is stored.
 
 #include "nameserver/session/base/orphan_pins.h"
 #include "nameserver/session/leases/lease_service.h"
@@ -21,6 +23,9 @@ class OrphanReaper final : private SessionObserver {
   uint64_t bytesExpected();  // an upper bound of what the next round reaps
   uint64_t reapedCount() const { return reapedCount_; }
 
+  bool awaitsBackup() const;
+  void backedUp(uint64_t index) { backedUpIndex_ = index; }  // of the log, when that backup began
+
  private:
   using Inodes = std::vector<InodeId>;
   struct WriteBack {
@@ -32,6 +37,8 @@ class OrphanReaper final : private SessionObserver {
   Task<bool> reapSome();  // true: there may be more at once
   Inodes candidatesAmong(Inodes orphans);
   bool isWrittenBack(InodeId ino, uint64_t bytesFree);
+  bool isMarkedKeeper(InodeId ino);
+  bool isHeldForBackup(InodeId ino) const;
   // Arguments outlive these tasks. They add to `used`.
   // False: a session did not answer, or reattached meanwhile.
   Task<bool> askAll(const Inodes& inos, std::set<InodeId>& used);
@@ -53,6 +60,8 @@ class OrphanReaper final : private SessionObserver {
   uint64_t reapedCount_ = 0;
   std::map<SessionId, uint64_t> retryAtMs_;  // of sessions that did not answer
   std::map<InodeId, WriteBack> writeBacks_;
+  std::map<InodeId, uint64_t> abandonedKeepers_;  // the log index at which each was found unused
+  uint64_t backedUpIndex_ = 0;
 };
 
 }  // namespace dfs
