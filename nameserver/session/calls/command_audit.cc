@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "common/text/limit_text.h"
+#include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/snapshot_table.h"
@@ -80,11 +81,11 @@ CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetDefaultQuotaParams::Reader
 CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetPolicyParams::Reader params) {
   auto set = params.getSet();
   auto policy = fromWire(set.getPolicy());
-  auto replicas = policy.replicas == 0 ? "the cluster's" : std::to_string(policy.replicas);
-  auto what = set.hasPolicy()
-                  ? std::string("set a storage policy of class ") + className(policy.storageClass) +
-                        " and " + replicas + " replicas"
-                  : "remove the storage policy";
+  auto replicas = policy.replicas == 0 ? "the cluster's replicas"
+                                       : counted(policy.replicas, "replica", "replicas");
+  auto what = set.hasPolicy() ? std::string("set a storage policy of class ") +
+                                    className(policy.storageClass) + " and " + replicas
+                              : "remove the storage policy";
   return {{auditedUid(params.getCredentials()), what + " on " + pathOf(set.getDirectory())}};
 }
 
