@@ -2,6 +2,7 @@
 """stream_fault.py PLACE ACTION COMMAND...: runs COMMAND and passes its output on, with a fault at PLACE.
 
 PLACE is a number of bytes, or `frame:N`: after N frames of a mirror's stream, and a moment for the receiver to apply them.
+Or it is `last`: after all steps of an update, in place of the message that ends them.
 ACTION is `end`, `stall`, `flip` (damages one byte), or a shell command, which finds the pid of our parent in $PARENT.
 """
 import os
@@ -11,6 +12,8 @@ import subprocess
 import sys
 import time
 
+END_OF_STEPS = 12  # `end` in the union of MirrorMessage, whose tag follows the root pointer
+
 
 def forward(data):
     while data:  # ssh makes the socket non-blocking, which is its input and our output
@@ -18,13 +21,13 @@ def forward(data):
         data = data[os.write(1, data):]
 
 
-def pass_bytes(stream, count):
+def pass_bytes(stream, count, sink=forward):
     passed = b''
     while len(passed) < count:
         data = stream.read(min(count - len(passed), 1 << 16))
         if not data:
             sys.exit()
-        forward(data)
+        sink(data)
         passed += data
     return passed
 
@@ -36,11 +39,25 @@ def pass_frames(stream, count):
     time.sleep(0.1)
 
 
+def pass_steps(stream):
+    """Drops the message that ends them."""
+    pass_bytes(stream, len('DFS mirror 1\n'))
+    while True:
+        frame = bytearray()
+        head = pass_bytes(stream, 16, frame.extend)
+        message = pass_bytes(stream, int.from_bytes(head[:8], 'little'), frame.extend)
+        if int.from_bytes(message[8:10], 'little') == END_OF_STEPS:
+            return
+        forward(frame)
+
+
 def main():
     place, action = sys.argv[1:3]
     child = subprocess.Popen(sys.argv[3:], stdout=subprocess.PIPE, bufsize=0)
     if place.startswith('frame:'):
         pass_frames(child.stdout, int(place.removeprefix('frame:')))
+    elif place == 'last':
+        pass_steps(child.stdout)
     else:
         pass_bytes(child.stdout, int(place))
     if action == 'end':
