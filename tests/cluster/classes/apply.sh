@@ -1,6 +1,7 @@
 #!/bin/bash
 # dfs policy apply converts files under a writer, follows nested policies, and resumes after an interrupt or a kill. Contents, times, holes,
-# hard links and snapshots stay. POLICY_NOT_MET comes and goes, and dfs policy wait waits only for what can happen.
+# set-id bits, capabilities, hard links and snapshots stay.
+# POLICY_NOT_MET comes and goes, and dfs policy wait waits only for what can happen.
 . "$(dirname "$0")/../lib.sh"
 . "$here/lib/quota.sh"
 . "$here/lib/policy.sh"
@@ -16,16 +17,26 @@ ln -s large d/fixed/symlink
 for at in 3 3000 9000; do dd if=/dev/urandom of=d/fixed/sparse bs=4k count=2 seek=$at conv=notrunc status=none; done
 truncate -s 1G d/fixed/sparse
 head -c 9M /dev/urandom | tee "$ROOT/written" > d/busy/f
+fill d/fixed/program 1
+chown 1500:1500 d/fixed/program
+chmod 6755 d/fixed/program
+python3 -c 'import os, struct
+os.setxattr("d/fixed/program", "security.capability", struct.pack("<5I", 0x2000001, 1 << 13, 0, 0, 0))' # cap_net_raw=ep
 snapshot create d/fixed before
-attributes() { find d/fixed -type f -printf '%p %i %n %s %b %m %T@ %C@\n' | sort; }
+attributes() { # MOUNT
+  find "$1/d/fixed" -type f -printf '%P %i %n %s %b %m %U:%G %T@ %C@\n' | sort
+  stat -c '%x %w' "$1/d/fixed/program" # which is never read here
+  python3 -c 'import os, sys; print(os.getxattr(sys.argv[1], "security.capability").hex())' "$1/d/fixed/program"
+}
 contents() { (cd "$1" && cat many/* large nested/f && head -c 40M sparse) | cksum; }
 sum=$(contents d/fixed)
-attributes > "$ROOT/times"
+attributes "$M1" > "$ROOT/times"
+grep -q "^program .* 6755 1500:1500 " "$ROOT/times" || fail "$(grep program "$ROOT/times")"
 
 say "the plan"
 policy set d --replicas 3 --class hdd
 policy set d/fixed/nested --class ssd
-ends_with 0 '904 files .* to convert' "$DFS" policy apply d
+ends_with 0 '905 files .* to convert' "$DFS" policy apply d
 grep -q 'Snapshots' "$ROOT/said" && grep -q 'nothing was changed' "$ROOT/said" || fail "$(cat "$ROOT/said")"
 ends_with 1 'nothing is changed' answering n "$DFS" policy apply d/fixed/nested
 ends_with 1 'no conversion is running' policy wait d/fixed/nested
@@ -68,8 +79,8 @@ touch "$ROOT/enough"
 wait $writer
 cmp "$ROOT/written" d/busy/f
 ends_with 0 'nothing to convert' "$DFS" policy apply d
-equal "$(placed d/fixed/{large,sparse} d/busy/f) $(placed d/fixed/nested/f)" "hdd,hdd,hdd ssd,ssd,ssd"
-attributes | diff "$ROOT/times" -
+equal "$(placed d/fixed/{large,sparse,program} d/busy/f) $(placed d/fixed/nested/f)" "hdd,hdd,hdd ssd,ssd,ssd"
+attributes "$M2" | diff "$ROOT/times" -
 equal "$(contents "$M2/d/fixed")" "$sum"
 equal "$(contents "$M2/d/fixed/.snap/before")" "$sum"
 until_true 30 status_lacks POLICY_NOT_MET || fail "still reported"
