@@ -2,6 +2,7 @@
 
 #include "common/posix/touched.h"
 #include "fuse-client/history/snapshot_client.h"
+#include "fuse-client/meta/ask_pages.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 namespace dfs {
@@ -26,23 +27,16 @@ kj::Promise<Outcome<OffsiteRecords>> OffsiteClient::records(Caller caller) {
 Task<Outcome<std::vector<PathSettings>>> OffsiteClient::askSettings(InodeId directory,
                                                                     Caller caller) {
   std::vector<PathSettings> all;
-  uint64_t after = 0;
-  auto make = [&](schema::Session::Client& session) {
-    auto request = session.settingsRequest();
-    request.setDirectory(directory.value);
-    toWire(caller, request.initCredentials());
-    request.setAfter(after);
-    return request;
-  };
-  do {
-    auto page = co_await askChecked<schema::Session::SettingsResults>(metadata_, make);
-    if (!page.ok()) co_return page.err();
-    for (auto one : page->getDirectories()) {
+  auto make = [](schema::Session::Client& session) { return session.settingsRequest(); };
+  auto take = [&all](auto& page) {
+    for (auto one : page.getDirectories()) {
       all.push_back({fromWire(one.getSettings()), textOf(one.getPath()), std::nullopt});
       if (one.hasKeepRule()) all.back().keepRule = fromWire(one.getKeepRule());
     }
-    after = page->getNext();
-  } while (after != 0);
+  };
+  auto err = co_await askPages<schema::Session::SettingsResults>(metadata_, directory,
+                                                                 kj::mv(caller), make, take);
+  if (err != Errno::OK) co_return err;
   co_return kj::mv(all);
 }
 

@@ -1,6 +1,7 @@
 #include "fuse-client/ops/policy_client.h"
 
 #include "common/async/detached.h"
+#include "fuse-client/meta/ask_pages.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 namespace dfs {
@@ -55,21 +56,14 @@ kj::Promise<Outcome<std::vector<DirectoryPolicy>>> PolicyClient::list(InodeId di
 Task<Outcome<std::vector<DirectoryPolicy>>> PolicyClient::listAll(InodeId directory,
                                                                   Caller caller) {
   std::vector<DirectoryPolicy> all;
-  uint64_t after = 0;
-  auto make = [&](schema::Session::Client& session) {
-    auto request = session.policiesRequest();
-    request.setDirectory(directory.value);
-    toWire(caller, request.initCredentials());
-    request.setAfter(after);
-    return request;
+  auto make = [](schema::Session::Client& session) { return session.policiesRequest(); };
+  auto take = [&all](auto& page) {
+    for (auto one : page.getPolicies()) all.push_back(directoryPolicyOf(one));
   };
-  do {
-    auto page = co_await askChecked<schema::Session::PoliciesResults>(metadata_, make);
-    if (page.err() == Errno::NOT_SUP && after == 0) break;
-    if (!page.ok()) co_return page.err();
-    for (auto one : page->getPolicies()) all.push_back(directoryPolicyOf(one));
-    after = page->getNext();
-  } while (after != 0);
+  auto err = co_await askPages<schema::Session::PoliciesResults>(metadata_, directory,
+                                                                 kj::mv(caller), make, take);
+  bool predatesPolicies = err == Errno::NOT_SUP && all.empty();
+  if (err != Errno::OK && !predatesPolicies) co_return err;
   co_return kj::mv(all);
 }
 

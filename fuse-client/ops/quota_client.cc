@@ -1,5 +1,6 @@
 #include "fuse-client/ops/quota_client.h"
 
+#include "fuse-client/meta/ask_pages.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 namespace dfs {
@@ -48,21 +49,17 @@ kj::Promise<Outcome<std::vector<DirectoryUsage>>> QuotaClient::listWithDefaults(
 Task<Outcome<std::vector<DirectoryUsage>>> QuotaClient::listAll(InodeId directory, Caller caller,
                                                                 bool defaults) {
   std::vector<DirectoryUsage> all;
-  uint64_t after = 0;
-  auto make = [&](schema::Session::Client& session) {
+  auto make = [defaults](schema::Session::Client& session) {
     auto request = session.quotasRequest();
-    request.setDirectory(directory.value);
-    toWire(caller, request.initCredentials());
-    request.setAfter(after);
     request.setDefaults(defaults);
     return request;
   };
-  do {
-    auto page = co_await askChecked<schema::Session::QuotasResults>(metadata_, make);
-    if (!page.ok()) co_return page.err();
-    for (auto one : page->getQuotas()) all.push_back(usageOf(one));
-    after = page->getNext();
-  } while (after != 0);
+  auto take = [&all](auto& page) {
+    for (auto one : page.getQuotas()) all.push_back(usageOf(one));
+  };
+  auto err = co_await askPages<schema::Session::QuotasResults>(metadata_, directory, kj::mv(caller),
+                                                               make, take);
+  if (err != Errno::OK) co_return err;
   co_return kj::mv(all);
 }
 
