@@ -138,14 +138,14 @@ TEST(ClassHistories, J2AnUpgradeMovesNothingUntilClassesAreTurnedOn) {
   auto files = c.putMany(kRootInode, 40);
   ASSERT_TRUE(c.whereAre(files).contains("hs"));
   auto before = c.holders(files);
-  EXPECT_EQ(c.get<Errno>(c.useClasses()), Errno::NOT_SUP);
+  EXPECT_EQ(c.get<Errno>(c.commands.useClasses()), Errno::NOT_SUP);
 
   ASSERT_EQ(c.get<GroupAnswer>(c.member(0)->manager().finalize(false)).err, Errno::OK);
   c.pass(60'000);
   EXPECT_EQ(c.holders(files), before);
   EXPECT_TRUE(c.says("CLASSES_OFF"));
 
-  ASSERT_EQ(c.get<Errno>(c.useClasses()), Errno::OK);
+  ASSERT_EQ(c.get<Errno>(c.commands.useClasses()), Errno::OK);
   c.expectHealsWithoutLack(files);
   EXPECT_FALSE(c.whereAre(files).contains("hs"));
   ASSERT_TRUE(c.soon([&]() { return !c.says("CLASS_MISMATCH"); }));
@@ -178,7 +178,7 @@ TEST(ClassHistories, J1ACorrectionMovesDataAndOutlastsRestarts) {
                                  [=](auto& one) { return std::ranges::count(one, store) != 0; });
   };
   ASSERT_GT(heldBy(0), 0);
-  ASSERT_EQ(c.get<Errno>(c.setClass(0, c.kHdd)), Errno::OK);
+  ASSERT_EQ(c.get<Errno>(c.commands.setClass(0, c.kHdd)), Errno::OK);
   c.oracle.classChanged(0, c.kHdd);
   c.expectHealsWithoutLack(small);
   EXPECT_EQ(heldBy(0), 0);

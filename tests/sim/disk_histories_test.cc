@@ -152,11 +152,11 @@ TEST(DiskHistories, C11APersonMayGiveUpTheNewerDisk) {
   c.disk(0).putBack(copy);
   c.startAll();
   c.pass(30'000);
-  EXPECT_EQ(c.get<Errno>(c.giveUpDisk("nobody")), Errno::NO_ENT);
-  EXPECT_EQ(c.get<Errno>(c.giveUpDisk("store1")), Errno::OK);
+  EXPECT_EQ(c.get<Errno>(c.commands.giveUpDisk("nobody")), Errno::NO_ENT);
+  EXPECT_EQ(c.get<Errno>(c.commands.giveUpDisk("store1")), Errno::OK);
   ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
   EXPECT_EQ(c.readBy(1), "older");
-  EXPECT_EQ(c.get<Errno>(c.giveUpDisk("store1")), Errno::INVAL);
+  EXPECT_EQ(c.get<Errno>(c.commands.giveUpDisk("store1")), Errno::INVAL);
   c.restartAfterPowerCut();
   EXPECT_EQ(c.readBy(1), "older");
 }

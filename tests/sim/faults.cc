@@ -427,9 +427,10 @@ void Faults::addStore() {
 }
 
 bool Faults::order(uint32_t store, schema::Admin::Order what) {
-  auto answer = kj::Promise<Errno>(cluster_.order(store, what)).catch_([](kj::Exception&&) {
-    return Errno::AGAIN;
-  });
+  auto answer =
+      kj::Promise<Errno>(cluster_.commands.order(store, what)).catch_([](kj::Exception&&) {
+        return Errno::AGAIN;
+      });
   return cluster_.within(200, kj::mv(answer)).orDefault(Errno::AGAIN) == Errno::OK;
 }
 
@@ -468,7 +469,7 @@ void Faults::rot() {
   journal_.note("the disk of " + cluster_.storeName(i) + " rots");
   cluster_.rot(i, random_);
   passing(random_.between(0, 3000));
-  quiet(cluster_.scrub(i));
+  quiet(cluster_.commands.scrub(i));
   passing(5000);
   calm();
 }

@@ -38,7 +38,7 @@ struct Healed : History {
     EXPECT_EQ(fsck(), std::vector<std::string>());
   }
   Errno tell(uint32_t store, Order what, uint64_t seconds = 0, bool force = false) {
-    return get<Errno>(order(store, what, seconds, force));
+    return get<Errno>(commands.order(store, what, seconds, force));
   }
   bool says(const std::string& words) {
     return get<std::string>(status()).find(words) != std::string::npos;

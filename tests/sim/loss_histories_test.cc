@@ -76,7 +76,7 @@ struct Lossy : History {
     pass(5'000);
     for (uint32_t i = 0; i < stores(); ++i) {
       if (storeRuns(i)) continue;
-      EXPECT_EQ(get<Errno>(order(i, schema::Admin::Order::REMOVE, 0, true)), Errno::OK);
+      EXPECT_EQ(get<Errno>(commands.order(i, schema::Admin::Order::REMOVE, 0, true)), Errno::OK);
     }
     pass(20'000);
   }
@@ -183,7 +183,7 @@ TEST(LossHistories, B5WhatAnOlderDiskLacksOfABlockIsLost) {
   c.startStore(1);
   c.pass(5'000);
   EXPECT_FALSE(c.store(1).ready()) << "its chains wait";
-  EXPECT_EQ(c.get<Errno>(c.giveUpDisk("store1")), Errno::OK);
+  EXPECT_EQ(c.get<Errno>(c.commands.giveUpDisk("store1")), Errno::OK);
   EXPECT_TRUE(c.says("1 file is damaged"));
   EXPECT_TRUE(c.store(1).ready());
   EXPECT_EQ(c.putUnit(c.file, 4), Errno::OK);
@@ -226,7 +226,7 @@ TEST(LossHistories, B6ReplicasThatRotInDifferentUnitsRepairEachOther) {
     }
     for (uint32_t i : {0, 1}) c.rotUnit(i, 2 + i);
     if (by == "scrub") {
-      for (uint32_t i : {0, 1}) EXPECT_TRUE(c.done(1'000, c.scrub(i)));
+      for (uint32_t i : {0, 1}) EXPECT_TRUE(c.done(1'000, c.commands.scrub(i)));
     } else if (by == "read") {
       EXPECT_TRUE(c.get(c.vfs(1).read(c.open(1, "f"), 0, c.kSize)).ok());
     } else if (by == "write") {
@@ -251,7 +251,7 @@ TEST(LossHistories, B6ALostUnitDoesNotStopADrain) {
   }
   for (auto i : holders) {
     c.rotUnit(i, i);
-    EXPECT_EQ(c.get<Errno>(c.order(i, schema::Admin::Order::DRAIN)), Errno::OK);
+    EXPECT_EQ(c.get<Errno>(c.commands.order(i, schema::Admin::Order::DRAIN)), Errno::OK);
   }
   c.pass(60'000);
   for (auto i : holders) EXPECT_TRUE(c.says(c.storeName(i) + " is drained", 0));

@@ -290,7 +290,7 @@ TEST(PageHistories, V13ANewerDiskIsGivenUp) {
   disk.putBack(copy);
   c.startStore(0);
   c.pass(30'000);
-  ASSERT_EQ(c.get<Errno>(c.giveUpDisk(c.storeName(0))), Errno::OK);
+  ASSERT_EQ(c.get<Errno>(c.commands.giveUpDisk(c.storeName(0))), Errno::OK);
   ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
   c.changeLeader();
   EXPECT_EQ(c.readCached(), c.all('a'));

@@ -133,7 +133,7 @@ Task<void> PolicyAdmin::correctClass() {
   auto storageClass = random_.chance(50) ? StorageClass::SSD : StorageClass::HDD;
   journal_.note(cluster_.storeName(store) + " gets class " + className(storageClass));
   corrections_[store] = storageClass;
-  auto ordered = kj::Promise<Errno>(cluster_.setClass(store, storageClass))
+  auto ordered = kj::Promise<Errno>(cluster_.commands.setClass(store, storageClass))
                      .ignoreResult()
                      .catch_([](kj::Exception&&) {})
                      .exclusiveJoin(pause(2000));
@@ -207,7 +207,7 @@ void PolicyAdmin::checkNewBlocks() {
 
 void PolicyAdmin::settleClasses() {
   for (auto [store, storageClass] : corrections_) {
-    auto err = cluster_.within<Errno>(10'000, cluster_.setClass(store, storageClass));
+    auto err = cluster_.within<Errno>(10'000, cluster_.commands.setClass(store, storageClass));
     if (err.orDefault(Errno::AGAIN) != Errno::OK) journal_.fail("a class cannot be corrected");
     oracle_.classChanged(store, storageClass);
   }

@@ -67,7 +67,7 @@ TEST(ShutdownHistories, AnOlderCopyOfADiskThatWasGivenUpIsNotUpToDate) {
     c.stopStore(i);
     c.pass(5'000);
   }
-  EXPECT_EQ(c.get<Errno>(c.giveUpDisk("store2")), Errno::OK);
+  EXPECT_EQ(c.get<Errno>(c.commands.giveUpDisk("store2")), Errno::OK);
   disk.putBack(copy);
   for (uint32_t i = 0; i < 3; ++i) {
     c.startStore(i);

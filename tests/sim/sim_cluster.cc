@@ -5,7 +5,6 @@
 #include "tests/sim/cluster_check.h"
 
 #include <rpc-schema/cluster.capnp.h>
-#include <rpc-schema/storage.capnp.h>
 
 namespace dfs {
 namespace {
@@ -468,60 +467,6 @@ Task<std::string> SimCluster::status() {
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto answer = co_await door.adminRequest().send().getAdmin().statusRequest().send();
   co_return std::string(answer.getJson().cStr());
-}
-
-Task<Errno> SimCluster::giveUpDisk(std::string store) {
-  auto connection = co_await dialTo();
-  auto door = connection->bootstrap().castAs<schema::NameDoor>();
-  auto request = door.adminRequest().send().getAdmin().giveUpDiskRequest();
-  request.setStore(store.c_str());
-  auto answer = co_await request.send();
-  co_return answer.getErr();
-}
-
-Task<Errno> SimCluster::sendOrder(std::optional<uint32_t> store,
-                                  std::function<void(schema::Admin::OrderParams::Builder)> fill) {
-  auto known = co_await askView();
-  auto connection = co_await dialTo();
-  auto door = connection->bootstrap().castAs<schema::NameDoor>();
-  auto request = door.adminRequest().send().getAdmin().orderRequest();
-  for (auto& [id, node] : known.nodes) {
-    if (store && node.name == storeName(*store)) request.setNode(static_cast<uint32_t>(id.value));
-  }
-  fill(request);
-  auto answer = co_await request.send();
-  co_return answer.getErr();
-}
-
-Task<Errno> SimCluster::order(uint32_t store, schema::Admin::Order what, uint64_t seconds,
-                              bool force) {
-  return sendOrder(store, [=](auto order) {
-    order.setOrder(what);
-    order.setSeconds(seconds);
-    order.setForce(force);
-  });
-}
-
-Task<Errno> SimCluster::setClass(uint32_t store, StorageClass storageClass) {
-  return sendOrder(store, [=](auto order) {
-    order.setOrder(schema::Admin::Order::SET_CLASS);
-    order.setStorageClass(storageClass);
-  });
-}
-
-Task<Errno> SimCluster::useClasses() {
-  return sendOrder({}, [](auto order) { order.setOrder(schema::Admin::Order::USE_CLASSES); });
-}
-
-Task<void> SimCluster::scrub(uint32_t store) {
-  auto connection = co_await dialTo(storeName(store) + ":7401");
-  co_await connection->bootstrap()
-      .castAs<schema::StoreDoor>()
-      .adminRequest()
-      .send()
-      .getAdmin()
-      .scrubRequest()
-      .send();
 }
 
 kj::Maybe<View> SimCluster::view() {

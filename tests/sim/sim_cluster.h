@@ -12,9 +12,8 @@
 #include "nameserver/server.h"
 #include "storaged/server.h"
 #include "tests/sim/kernel_model.h"
+#include "tests/sim/sim_operator.h"
 #include "tests/sim/world/world.h"
-
-#include <rpc-schema/admin.capnp.h>
 
 #include <deque>
 #include <optional>
@@ -140,14 +139,9 @@ class SimCluster {
 
   std::string trouble();  // why it is not healthy; empty: it is
   bool waitHealthy(uint64_t ms);
-  kj::Maybe<View> view();                     // null: no answer within a second
-  Task<std::string> status();                 // the name server's, as JSON
-  Task<Errno> giveUpDisk(std::string store);  // as `dfs give-up-disk`
-  Task<Errno> order(uint32_t store, schema::Admin::Order what, uint64_t seconds = 0,
-                    bool force = false);  // as `dfs node`
-  Task<Errno> setClass(uint32_t store, StorageClass storageClass);  // as `dfs node class`
-  Task<Errno> useClasses();                                         // as `dfs classes on`
-  Task<void> scrub(uint32_t store);       // as `dfs scrub start`
+  Task<View> askView();
+  kj::Maybe<View> view();      // null: no answer within a second
+  Task<std::string> status();  // the name server's, as JSON
   Task<kj::Own<Connection>> dialTo(std::string address = "names:7400");
   std::vector<std::string> fsck();  // cluster_check.h
   std::vector<PlacedBlock> blocksOf(InodeId file);
@@ -163,6 +157,7 @@ class SimCluster {
   void expectEnds(bool on) { endsExpected_ = on; }
   std::vector<std::string> unexpectedEnds;
   SimWorld world;
+  SimOperator commands{*this};
 
  private:
   template <typename S> struct Daemon {
@@ -178,9 +173,6 @@ class SimCluster {
   kj::Own<SimProcess> newProcess(const std::string& machine, std::string directory);
   void tend();
   std::string groupTrouble();
-  Task<View> askView();
-  Task<Errno> sendOrder(std::optional<uint32_t> store,
-                        std::function<void(schema::Admin::OrderParams::Builder)> fill);
   void sizeDisk(uint32_t store);
 
   SimShape shape_;

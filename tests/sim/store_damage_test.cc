@@ -183,7 +183,7 @@ class DamageSweep : public History {
     return false;
   }
 
-  void startScrub(uint32_t i) { EXPECT_TRUE(done(60'000, scrub(i))); }
+  void startScrub(uint32_t i) { EXPECT_TRUE(done(60'000, commands.scrub(i))); }
 
   std::array<std::string, kFiles> model_;
   std::set<std::string> sinceStart_;  // the kinds of files that were damaged
