@@ -247,7 +247,8 @@ Task<void> Admin::paths(Ctx<schema::Admin::PathsParams, schema::Admin::PathsResu
   auto snapshot = meta::findSnapshot(store, meta::newestContaining(store, ino));
   if (snapshot && (!paths.ok() || paths->empty())) {
     paths = std::vector{"inode " + std::to_string(ino.value) + " (deleted, but in the snapshot " + snapshot->name + ")"};
-  } else if (queries_.past().isKept(ino)) {
+  } else if (queries_.past().isKept(ino) ||
+             (queries_.isOrphan(ino) && queries_.past().holds(ino))) {
     paths = std::vector{queries_.past().lastPath(ino) + " (deleted, or an old version: `dfs trash purge` drops it)"};
   }
   results.setErr(paths.err());

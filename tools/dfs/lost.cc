@@ -58,8 +58,8 @@ class LostReport {
       isNamed = true;
       if (prints) entry(loss, state, "files", name);
     }
-    bool isOld = loss.holder == Loss::HISTORY && scope_.contains(file.deletedAs);
-    if (isOld && prints && !file.deletedAs.empty()) entry(loss, state, "history", file.deletedAs);
+    bool isOld = file.deletedAs && scope_.contains(*file.deletedAs);
+    if (isOld && prints && !file.deletedAs->empty()) entry(loss, state, "history", *file.deletedAs);
     if (isNamed) ++(loss.isCertain ? lost_ : unavailable_);
     old_ += isOld && loss.isCertain;
     return isNamed || isOld;
@@ -92,13 +92,14 @@ class LostReport {
     }
   }
 
-  void sayWhatRemains(const std::set<std::string>& awaited) const {
+  void sayWhatRemains(const LostFinder::Stores& awaited) const {
     if (unavailable_ != 0) {
       std::cerr << counted(unavailable_, "file is", "files are")
                 << " unavailable, but not lost while a store may come back\n";
-      for (auto& store : awaited) {
-        std::cerr << "  start " << shown(store) << "; if its disk is gone, `dfs node remove "
-                  << shown(store) << " --force` gives up the data that only it holds\n";
+      for (auto& [word, name] : awaited) {
+        std::cerr << "  start " << shown(name)
+                  << " with its disk; if that is gone, `dfs node remove " << shown(word)
+                  << " --force` gives up the data that only it holds\n";
       }
     }
     if (snapshots_.empty()) return;
@@ -180,7 +181,7 @@ int listLost(const LostOptions& options, const LostScope& scope, const char* las
 int removeLost(const LostOptions& options, const LostScope& scope) {
   LostReport report(options, scope);
   LostRemover::Totals totals;
-  std::set<std::string> awaited;
+  LostFinder::Stores awaited;
   std::optional<fsck::LossSet::Key> after;
   do {
     std::vector<Loss> doomed;

@@ -162,7 +162,9 @@ void LostFinder::noteAwaited(ChainId id) {
   for (auto& member : chain->members) {
     auto* node = picture_.view.node(member.node);
     bool isAway = member.state != MemberState::SERVING || picture_.silent.contains(member.node);
-    if (node != nullptr && isAway) awaited_.insert(node->name);
+    if (node == nullptr || !isAway) continue;
+    bool sharesName = node->role.duty == Duty::SUPERSEDED;  // with the store on its new disk
+    awaited_[sharesName ? std::to_string(node->id.value) : node->name] = node->name;
   }
 }
 

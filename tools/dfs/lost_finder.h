@@ -14,7 +14,9 @@ struct LostFile {
   fsck::Loss loss;
   std::vector<std::string> names = {};      // from the cluster's root; at most 256
   std::vector<std::string> snapshots = {};  // DIR/.snap/NAME/... for each that has the row
-  std::string deletedAs = {};               // for history, its last path if that is known
+  std::optional<std::string> deletedAs = {};
+  // If history has it: its last path, or "" if that is unknown. A removed file that only awaits its
+  // last close (G4) has none.
 };
 
 class LostFinder {
@@ -31,7 +33,9 @@ class LostFinder {
   std::vector<LostFile> describe(const std::vector<fsck::Loss>& losses);
   // In the same order. A file that no longer has the row gets no names.
 
-  const std::set<std::string>& awaitedStores() const { return awaited_; }
+  using Stores =
+      std::map<std::string, std::string>;  // the word that commands take for each; its name
+  const Stores& awaitedStores() const { return awaited_; }
   // They may have data that check() could not reach.
 
  private:
@@ -45,7 +49,7 @@ class LostFinder {
 
   ClusterClient& cluster_;
   fsck::Picture picture_;  // its stores have only the blocks of one chain and batch
-  std::set<std::string> awaited_;
+  Stores awaited_;
   uint32_t pauses_ = 0;
 };
 

@@ -18,13 +18,14 @@ write_until() { # on|off FILE [in-place]: writes it anew until its block is, or 
   fail "$2 never gets $1 store2"
 }
 odd=$'scratch/-a \n"b\xff'
-for file in scratch/{plain,linked,replaced,deleted} "$odd" other/{outside,pinned}; do write_until on "$file"; done
+for file in scratch/{plain,linked,replaced,deleted,open} "$odd" other/{outside,pinned}; do write_until on "$file"; done
 write_until off scratch/intact
 write_until off scratch/versioned
 "$DFS" trash purge . --yes > /dev/null
 ln scratch/linked scratch/linked2
 write_until on scratch/versioned in-place
-rm scratch/deleted
+exec 6< scratch/open
+rm scratch/{deleted,open}
 for n in {1..12}; do cp "$ROOT/data" "safe/$n"; done
 head -c 20M /dev/zero > safe/large
 "$DFS" snapshot create other before > /dev/null
@@ -55,11 +56,18 @@ soon cmp "$ROOT/data" safe/2
 until_true 20 reports '.sessions | length == 1' || fail "the session of a command does not end"
 until_true 40 reports '[.stores[] | select(.name != "store2").heldBytes] | add < 8e6' || fail "freed blocks of other chains are not deleted"
 
-say "the store is removed"
-ask node remove store2 --force --yes > /dev/null
+say "its disk is replaced, and the former store is removed"
+former=$(ask status --json | jq '.stores[] | select(.name == "store2").id')
+rm -r "$ROOT/c/store2"
+dev start store2 --new
+until_true 30 status_has "dfs node remove $former --force --yes" || fail "status does not name the former store"
+ends_with 0 "dfs node remove $former --force" "$DFS" lost ls scratch
+ask node remove "$former" --force --yes > /dev/null
 "$DFS" lost ls scratch -0 2> /dev/null | sort -z > "$ROOT/listed"
 printf '%s\0' scratch/{plain,linked,linked2,replaced,versioned} "$odd" | sort -z | cmp - "$ROOT/listed"
 ends_with 0 '^lost .* /other/outside$' ask lost ls
+"$DFS" lost ls scratch --json 2> /dev/null | jq -e '[.entries[] | select(.in == "history").path] | sort == ["scratch/deleted", "scratch/open"]' > /dev/null ||
+  fail "the lost files in the trash are not listed"
 until_true 30 status_has 'dfs lost ls' || fail "status does not name the command"
 ends_with 0 "repeat the command with --yes" "$DFS" lost rm scratch
 ends_with 1 "nothing is changed" answering n "$DFS" lost rm scratch
@@ -68,6 +76,7 @@ ends_with 2 "empty" "$DFS" lost rm "" --yes
 [ "$(listed lost .)" = 8 ] || fail "a plan has removed files"
 
 say "a file that is rewritten while the question is open stays"
+exec 7< scratch/plain # an open file outlives its removal
 {
   until_true 20 grep -qs 'y/N' "$ROOT/asked"
   dd if="$ROOT/data" of=scratch/replaced conv=fsync status=none
@@ -87,5 +96,6 @@ intact=$("$DFS" log scratch/versioned --json | jq -r '[.entries[] | select(.byte
 say "it heals"
 until_true 60 healthy || fail "the cluster does not heal"
 ends_with 0 "no file is lost" ask lost ls
+exec 6<&- 7<&-
 for file in scratch/* safe/*; do cmp "$ROOT/data" "$file"; done
 fsck_clean
