@@ -264,9 +264,13 @@ void PolicyAudit::finish(ChainId id) {
 }
 
 void PolicyAudit::forget(InodeId directory) {
-  for (auto& [id, pass] : passes_) pass.tally.counts.erase(directory);
+  // The blocks may have moved below another policy since they were counted.
+  auto drop = [directory](Tally& tally) {
+    tally.hasUncounted |= tally.counts.erase(directory) != 0;
+  };
+  for (auto& [id, pass] : passes_) drop(pass.tally);
   if (totals_.erase(directory) == 0) return;
-  for (auto id : withMisplaced_) chains_[id].finished.counts.erase(directory);
+  for (auto id : withMisplaced_) drop(chains_[id].finished);
 }
 
 // --- results ---

@@ -126,6 +126,18 @@ TEST(PolicyAudit, FollowsTheReplicaCountsOfTheClusterAndOfChains) {
   EXPECT_EQ(w.countOf(fast), (Misplaced{100, 0}));
 }
 
+TEST(PolicyAudit, AFileThatLeavesAPolicyJustBeforeItsRemovalCountsForItsNewOne) {
+  AuditedTree<PolicyWorld> w;
+  auto from = w.policyDirectory("from", kSafePolicy), to = w.policyDirectory("to", kSafePolicy);
+  w.writeOn(w.kUsualChain, w.create(from, "f").ino);
+  w.scan();
+  w.rename(from, "f", to, "f");
+  w.setPolicy(from, std::nullopt);
+  EXPECT_FALSE(w.isScanned(to));
+  w.scan();
+  EXPECT_EQ(w.countOf(to), (Misplaced{100, 100}));
+}
+
 TEST(PolicyAudit, FilesOfTheStateDirectoryCountOnceTheyLeaveIt) {
   AuditedTree<PolicyWorld> w;
   w.setPolicy(kTop, kSafePolicy);
