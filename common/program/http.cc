@@ -1,5 +1,6 @@
 #include "common/program/http.h"
 
+#include "common/async/waiting.h"
 #include "common/net/trust.h"
 #include "common/program/http_socket.h"
 #include "common/text/split.h"
@@ -10,6 +11,7 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <optional>
 
 namespace dfs {
 namespace {
@@ -24,10 +26,11 @@ class MicroHttpd final : public HttpServer {
       : timer_(timer), pages_(kj::mv(pages)), trust_(trust) {
     auto [fd, bound] = listenForHttp(address);
     address_ = kj::mv(bound);
-    daemon_ = MHD_start_daemon(MHD_USE_EPOLL, 0, nullptr, nullptr, &answer, this,
-                               MHD_OPTION_LISTEN_SOCKET, fd.release(), MHD_OPTION_CONNECTION_LIMIT,
-                               kConnectionsMax, MHD_OPTION_CONNECTION_TIMEOUT, kIdleSeconds,
-                               MHD_OPTION_END);
+    daemon_ =
+        MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, nullptr, nullptr, &answer,
+                         this, MHD_OPTION_LISTEN_SOCKET, fd.release(), MHD_OPTION_CONNECTION_LIMIT,
+                         kConnectionsMax, MHD_OPTION_CONNECTION_TIMEOUT, kIdleSeconds,
+                         MHD_OPTION_NOTIFY_COMPLETED, &completed, this, MHD_OPTION_END);
     KJ_REQUIRE(daemon_ != nullptr, "the HTTP server does not start", address);
     auto info = MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_EPOLL_FD);
     observer_ = kj::heap<kj::UnixEventPort::FdObserver>(
@@ -40,6 +43,10 @@ class MicroHttpd final : public HttpServer {
     // The observer must go before the daemon closes its descriptor.
     running_ = nullptr;
     observer_ = nullptr;
+    for (auto& [connection, request] : requests_) {
+      if (!request.reply) MHD_resume_connection(connection);  // or the daemon aborts
+    }
+    requests_.clear();
     MHD_stop_daemon(daemon_);
     std::string text = address_.cStr();
     if (text.starts_with("unix:")) unlink(text.c_str() + 5);
@@ -48,6 +55,12 @@ class MicroHttpd final : public HttpServer {
   kj::StringPtr address() override { return address_; }
 
  private:
+  struct Request {
+    // Its connection is suspended until there is a reply.
+    std::optional<HttpAnswer> reply;
+    kj::Promise<void> making = nullptr;
+  };
+
   kj::Promise<void> run() {
     MHD_run(daemon_);
     MHD_UNSIGNED_LONG_LONG ms = 0;
@@ -61,7 +74,7 @@ class MicroHttpd final : public HttpServer {
     } else {
       next = observer_->whenBecomesReadable();
     }
-    return next.then([this]() { return run(); });
+    return next.exclusiveJoin(resumed_.next()).then([this]() { return run(); });
   }
 
   static MHD_Result answer(void* self, MHD_Connection* connection, const char* url,
@@ -73,7 +86,26 @@ class MicroHttpd final : public HttpServer {
       *state = &seen;
       return MHD_YES;
     }
-    auto reply = static_cast<MicroHttpd*>(self)->page(url, method, tokenOf(connection));
+    auto& server = *static_cast<MicroHttpd*>(self);
+    auto [request, isNew] = server.requests_.try_emplace(connection);
+    if (!isNew) return send(connection, *request->second.reply);
+    MHD_suspend_connection(connection);
+    request->second.making = server.page(url, method, tokenOf(connection))
+                                 .then([&server, connection](HttpAnswer reply) {
+                                   server.requests_.at(connection).reply = kj::mv(reply);
+                                   MHD_resume_connection(connection);
+                                   server.resumed_.wake();
+                                 })
+                                 .eagerlyEvaluate(nullptr);
+    return MHD_YES;
+  }
+
+  static void completed(void* self, MHD_Connection* connection, void**,
+                        MHD_RequestTerminationCode) {
+    static_cast<MicroHttpd*>(self)->requests_.erase(connection);
+  }
+
+  static MHD_Result send(MHD_Connection* connection, HttpAnswer& reply) {
     auto response = MHD_create_response_from_buffer(reply.body.size(), reply.body.data(),
                                                     MHD_RESPMEM_MUST_COPY);
     MHD_add_response_header(response, "Content-Type", reply.type.c_str());
@@ -96,26 +128,27 @@ class MicroHttpd final : public HttpServer {
     return pair.substr(pair.find(':') + 1);
   }
 
-  HttpAnswer page(const std::string& url, const std::string& method, const std::string& token) {
-    if (method != "GET" && method != "HEAD") return {405, "text/plain", "only GET and HEAD\n"};
+  kj::Promise<HttpAnswer> page(const std::string& url, const std::string& method,
+                               const std::string& token) {
+    if (method != "GET" && method != "HEAD")
+      return HttpAnswer{405, "text/plain", "only GET and HEAD\n"};
     auto found = pages_.find(url);
     if (found == pages_.end()) {
       std::string all;
       for (auto& [path, handler] : pages_) all += path + "\n";
-      return {404, "text/plain", "there is:\n" + all};
+      return HttpAnswer{404, "text/plain", "there is:\n" + all};
     }
     if (url != "/healthz" && url != "/readyz" && trust_ != nullptr &&
         !trust_->acceptsToken(token)) {
-      return {MHD_HTTP_UNAUTHORIZED, "text/plain",
-              "this page needs the token that `dfs security token` prints on a server: send "
-              "`Authorization: Bearer TOKEN`\n"};
+      return HttpAnswer{
+          MHD_HTTP_UNAUTHORIZED, "text/plain",
+          "this page needs the token that `dfs security token` prints on a server: send "
+          "`Authorization: Bearer TOKEN`\n"};
     }
-    HttpAnswer reply;
-    KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { reply = found->second(); })) {
-      KJ_LOG(ERROR, "a status page failed", url, *e);
-      return {500, "text/plain", "an error; the log says more\n"};
-    }
-    return reply;
+    return kj::evalNow([&]() { return found->second(); }).catch_([url](kj::Exception&& e) {
+      KJ_LOG(ERROR, "a status page failed", url, e);
+      return HttpAnswer{500, "text/plain", "an error; the log says more\n"};
+    });
   }
 
   kj::Timer& timer_;
@@ -124,6 +157,8 @@ class MicroHttpd final : public HttpServer {
   kj::String address_;
   MHD_Daemon* daemon_ = nullptr;
   kj::Own<kj::UnixEventPort::FdObserver> observer_;
+  Signal resumed_;
+  std::map<MHD_Connection*, Request> requests_;
   kj::Promise<void> running_ = nullptr;
 };
 
@@ -131,16 +166,20 @@ class MicroHttpd final : public HttpServer {
 
 HttpPages pagesOf(StatusPages pages) {
   HttpPages all;
-  all.emplace("/status", [f = kj::mv(pages.statusJson)]() mutable -> HttpAnswer {
-    return {200, "application/json", f() + "\n"};
+  all.emplace("/status", [f = kj::mv(pages.statusJson)]() mutable {
+    return f().then([](const std::string& json) {
+      return HttpAnswer{200, "application/json", json + "\n"};
+    });
   });
   all.emplace("/healthz", []() -> HttpAnswer { return {200, "text/plain", "ok\n"}; });
   all.emplace("/readyz", [f = kj::mv(pages.ready)]() mutable -> HttpAnswer {
     if (f()) return {200, "text/plain", "ready\n"};
     return {503, "text/plain", "not ready; /status says why\n"};
   });
-  all.emplace("/metrics", [f = kj::mv(pages.metrics)]() mutable -> HttpAnswer {
-    return {200, "text/plain; version=0.0.4", f()};
+  all.emplace("/metrics", [f = kj::mv(pages.metrics)]() mutable {
+    return f().then([](std::string text) {
+      return HttpAnswer{200, "text/plain; version=0.0.4", kj::mv(text)};
+    });
   });
   return all;
 }

@@ -31,13 +31,14 @@ class HttpServer {
   virtual kj::StringPtr address() = 0;  // with the port that was chosen
 };
 
-using HttpPages = std::map<std::string, kj::Function<HttpAnswer()>>;
+using HttpPages = std::map<std::string, kj::Function<kj::Promise<HttpAnswer>()>>;
+// The promises are dropped with the server.
 
 struct StatusPages {
   // The four endpoints that every daemon has.
-  kj::Function<std::string()> statusJson;
+  kj::Function<kj::Promise<std::string>()> statusJson;
   kj::Function<bool()> ready;
-  kj::Function<std::string()> metrics;
+  kj::Function<kj::Promise<std::string>()> metrics;
 };
 HttpPages pagesOf(StatusPages pages);
 // /status, /healthz (the process answers), /readyz (503 until it serves), /metrics.

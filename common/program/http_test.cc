@@ -1,5 +1,6 @@
 #include "common/program/http.h"
 
+#include "common/async/waiting.h"
 #include "common/program/metrics.h"
 
 #include <gtest/gtest.h>
@@ -9,8 +10,8 @@
 namespace dfs {
 namespace {
 
-std::string get(kj::AsyncIoContext& io, kj::StringPtr address, kj::StringPtr request) {
-  // One request by hand; the answer until the server closes.
+kj::Own<kj::AsyncIoStream> send(kj::AsyncIoContext& io, kj::StringPtr address,
+                                kj::StringPtr request) {
   auto stream = io.provider->getNetwork()
                     .parseAddress(address)
                     .then([](kj::Own<kj::NetworkAddress> a) {
@@ -19,7 +20,16 @@ std::string get(kj::AsyncIoContext& io, kj::StringPtr address, kj::StringPtr req
                     })
                     .wait(io.waitScope);
   stream->write(request.begin(), request.size()).wait(io.waitScope);
-  return stream->readAllText().wait(io.waitScope).cStr();
+  return stream;
+}
+
+std::string answerOf(kj::AsyncIoContext& io, kj::AsyncIoStream& stream) {
+  return stream.readAllText().wait(io.waitScope).cStr();
+}
+
+std::string get(kj::AsyncIoContext& io, kj::StringPtr address, kj::StringPtr request) {
+  // One request by hand; the answer until the server closes.
+  return answerOf(io, *send(io, address, request));
 }
 
 TEST(Http, TheFourEndpointsAnswer) {
@@ -41,6 +51,37 @@ TEST(Http, TheFourEndpointsAnswer) {
   EXPECT_NE(ask("/nothing").find("404"), std::string::npos);
   EXPECT_NE(get(io, server->address(), "DELETE /status HTTP/1.0\r\n\r\n").find("405"),
             std::string::npos);
+}
+
+TEST(Http, APageThatWaitsBlocksNeitherOthersNorTheEnd) {
+  auto io = kj::setupAsyncIo();
+  std::vector<kj::Own<kj::PromiseFulfiller<HttpAnswer>>> waiting;
+  Signal asked;
+  HttpPages pages;
+  pages.emplace("/quick", []() { return HttpAnswer{.body = "at once"}; });
+  pages.emplace("/slow", [&]() {
+    auto later = kj::newPromiseAndFulfiller<HttpAnswer>();
+    waiting.push_back(kj::mv(later.fulfiller));
+    asked.wake();
+    return kj::mv(later.promise);
+  });
+  auto server = serveHttp(io.unixEventPort, io.provider->getTimer(), "127.0.0.1:0", kj::mv(pages));
+  auto askSlow = [&]() {
+    auto arrived = asked.next();
+    auto stream = send(io, server->address(), "GET /slow HTTP/1.0\r\n\r\n");
+    arrived.wait(io.waitScope);
+    return stream;
+  };
+  auto answered = askSlow(), failed = askSlow(), unanswered = askSlow();
+  askSlow();  // this client leaves
+  waiting[3]->fulfill({});
+  EXPECT_TRUE(get(io, server->address(), "GET /quick HTTP/1.0\r\n\r\n").ends_with("at once"));
+  waiting[1]->reject(KJ_EXCEPTION(FAILED, "on purpose"));
+  EXPECT_NE(answerOf(io, *failed).find(" 500 "), std::string::npos);
+  waiting[0]->fulfill({.body = "later"});
+  EXPECT_TRUE(answerOf(io, *answered).ends_with("later"));
+  server = nullptr;
+  EXPECT_FALSE(waiting[2]->isWaiting());
 }
 
 TEST(Http, AnAddressWithoutAPortIsRefusedWithASentence) {
