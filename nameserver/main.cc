@@ -216,9 +216,9 @@ int run(Flags& f) {
     };
   }
   kj::Own<NameServer> server;
-  StatusPages pages{[&server]() { return server->statusJson(); },
+  StatusPages pages{[&server]() { return server->statusInSteps(); },
                     [&server]() { return server->ready(); },
-                    [&server]() { return server->metrics(); }};
+                    [&server]() { return server->metricsInSteps(); }};
   f.server.http = f.http;
   server = kj::heap<NameServer>(real.env, f.server);
   auto http = serveHttp(io.unixEventPort, real.env.clock.timer(), f.http.c_str(),

@@ -193,6 +193,19 @@ std::string NameServer::metrics() {
   return member() == nullptr ? "" : member_->metrics();
 }
 
+kj::Promise<std::string> NameServer::statusInSteps() {
+  if (member() == nullptr || member_->leader() == nullptr) return statusJson();
+  // It may stop leading meanwhile.
+  return member_->leader()->admin.statusInSteps().catch_(
+      [this](kj::Exception&&) { return statusJson(); });
+}
+
+kj::Promise<std::string> NameServer::metricsInSteps() {
+  if (member() == nullptr || member_->leader() == nullptr) return metrics();
+  return member_->leader()->admin.metricsInSteps().catch_(
+      [this](kj::Exception&&) { return metrics(); });
+}
+
 std::vector<std::string> NameServer::addresses() {
   std::vector<std::string> all;
   for (auto& listener : listeners_) all.push_back(listener->address().cStr());

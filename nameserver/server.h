@@ -29,6 +29,8 @@ class NameServer {
   bool ready();  // as Member::ready()
   std::string statusJson();
   std::string metrics();
+  kj::Promise<std::string> statusInSteps();  // as in Admin; this outlives the promises
+  kj::Promise<std::string> metricsInSteps();
   std::vector<std::string> addresses();
   // On which it listens, with the ports that were chosen, as others call them.
   Member* member() { return started_ ? member_.get() : nullptr; }

@@ -5,6 +5,7 @@
 
 #include "common/async/task.h"
 #include "common/base/env.h"
+#include "nameserver/admin/cluster_survey.h"
 #include "nameserver/admin/group_status.h"
 #include "nameserver/backup/backups.h"
 #include "nameserver/blocks/block_scan.h"
@@ -37,6 +38,9 @@ class Admin {
   schema::Admin::Client client(const RpcCaller& caller);
   std::string statusJson();
   std::string metrics();
+  // The same, but a large cluster serves other calls meanwhile. These throw if this goes first.
+  kj::Promise<std::string> statusInSteps();
+  kj::Promise<std::string> metricsInSteps();
 
  private:
   class Server;
@@ -50,8 +54,13 @@ class Admin {
 
   std::vector<HealthSentence> health(
       std::vector<HealthSentence> sentences);  // adds to the cluster's
-  status::Cluster statusWith(const std::vector<HealthSentence>& sentences,
-                             std::vector<status::Store> stores);
+  status::Cluster statusWith(ClusterSurvey::Result survey, std::vector<status::Store> stores);
+  std::string metricsWith(ClusterSurvey::Result survey);
+  kj::Promise<void> pause();             // lets the loop poll
+  ClusterSurvey::Result surveyAtOnce();  // these two complete its health report
+  Task<ClusterSurvey::Result> surveyInSteps();
+  Task<std::string> statusOfLargeCluster();
+  Task<std::string> metricsOfLargeCluster();
   Task<void> status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context);
   Task<void> view(Ctx<schema::Admin::ViewParams, schema::Admin::ViewResults> context);
   Task<Outcome<InodeAttr>> resolvePath(Bytes path);

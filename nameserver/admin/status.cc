@@ -18,25 +18,7 @@ namespace dfs {
 namespace {
 
 constexpr size_t kSessionsShown = 1000;
-constexpr size_t kLargeClusterStores = 128;  // from here on, Admin.status yields between its steps
-
-status::Chains countChains(const View& view, Queries& queries) {
-  uint8_t wanted = 0;  // chains follow a raised count a moment later
-  KJ_IF_MAYBE(cluster, queries.cluster()) wanted = cluster->replicas;
-  status::Chains counts;
-  for (auto& [id, chain] : view.chains) {
-    counts.total += 1;
-    auto serving = chain.servingCount();
-    if (serving == 0) {
-      counts.waiting += 1;
-    } else if (serving < chain.replicas || (chain.pool.replicas == 0 && serving < wanted)) {
-      counts.degraded += 1;
-    } else {
-      counts.full += 1;
-    }
-  }
-  return counts;
-}
+constexpr size_t kLargeClusterStores = 128;  // from here on, a report yields between its steps
 
 void latencyMetrics(MetricsWriter& out, Cluster& cluster) {
   auto nodes = cluster.nodes();
@@ -180,18 +162,6 @@ void upkeepMetrics(MetricsWriter& out, const BackupStatus& backup, BlockScanner:
               "Time that the block scan has worked or waited for stores", scan.workMs);
 }
 
-std::pair<size_t, size_t> badBlocks(Cluster& cluster) {
-  // Those with a copy that does not match its sums, and of these the ones without a good one.
-  std::set<BlockId> bad, lost;
-  for (auto& node : cluster.nodes()) {
-    for (auto& [block, isLost] : node.bad) {
-      bad.insert(block);
-      if (isLost) lost.insert(block);
-    }
-  }
-  return {bad.size(), lost.size()};
-}
-
 std::vector<status::Session> describeSessions(Sessions& sessions) {
   using status::SessionState;
   std::vector<status::Session> all;
@@ -281,59 +251,93 @@ std::vector<HealthSentence> Admin::health(std::vector<HealthSentence> sentences)
   return sentences;
 }
 
+kj::Promise<std::string> Admin::statusInSteps() {
+  if (cluster_.view().nodes.size() < kLargeClusterStores) return statusJson();
+  return calls_.wrap<std::string>(statusOfLargeCluster());
+}
+
+kj::Promise<std::string> Admin::metricsInSteps() {
+  if (cluster_.view().nodes.size() < kLargeClusterStores) return metrics();
+  return calls_.wrap<std::string>(metricsOfLargeCluster());
+}
+
 std::string Admin::statusJson() {
-  return toJson(statusWith(health(cluster_.health()), describeStores(cluster_)));
+  return toJson(statusWith(surveyAtOnce(), describeStores(cluster_)));
+}
+
+std::string Admin::metrics() {
+  return metricsWith(surveyAtOnce());
+}
+
+kj::Promise<void> Admin::pause() {
+  return env_.clock.timer().afterDelay(kj::MILLISECONDS);
+}
+
+ClusterSurvey::Result Admin::surveyAtOnce() {
+  auto result = ClusterSurvey(cluster_, queries_, sessions_).finish();
+  result.health = health(kj::mv(result.health));
+  return result;
+}
+
+Task<ClusterSurvey::Result> Admin::surveyInSteps() {
+  ClusterSurvey survey(cluster_, queries_, sessions_);
+  do {
+    co_await pause();
+  } while (survey.step());
+  auto result = survey.finish();
+  result.health = health(kj::mv(result.health));
+  co_await pause();
+  co_return kj::mv(result);
+}
+
+Task<std::string> Admin::statusOfLargeCluster() {
+  auto turn = co_await statusTurn_.alone();
+  auto survey = co_await surveyInSteps();
+  auto stores = describeStores(cluster_);
+  co_await pause();
+  auto report = statusWith(kj::mv(survey), kj::mv(stores));
+  co_await pause();
+  co_return toJson(report);
+}
+
+Task<std::string> Admin::metricsOfLargeCluster() {
+  auto turn = co_await statusTurn_.alone();
+  auto survey = co_await surveyInSteps();
+  co_return metricsWith(kj::mv(survey));
 }
 
 Task<void> Admin::status(Ctx<schema::Admin::StatusParams, schema::Admin::StatusResults> context) {
   co_await blocks_.scanner.catchUp();
-  if (cluster_.view().nodes.size() < kLargeClusterStores) {
-    context.getResults().setJson(statusJson().c_str());
-    co_return;
-  }
-  auto turn = co_await statusTurn_.alone();
-  auto pause = [this]() { return env_.clock.timer().afterDelay(kj::MILLISECONDS); };
-  co_await pause();
-  auto stores = describeStores(cluster_);
-  co_await pause();
-  auto sentences = cluster_.health();
-  co_await pause();
-  sentences = health(kj::mv(sentences));
-  co_await pause();
-  auto report = statusWith(sentences, kj::mv(stores));
-  co_await pause();
-  context.getResults().setJson(toJson(report).c_str());
+  auto json = co_await statusInSteps();
+  context.getResults().setJson(json.c_str());
 }
 
-status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
-                                  std::vector<status::Store> stores) {
+status::Cluster Admin::statusWith(ClusterSurvey::Result survey, std::vector<status::Store> stores) {
   auto& view = cluster_.view();
   auto group = options_.group();
   auto counts = queries_.counts();
-  auto [bad, lost] = badBlocks(cluster_);
-  auto space = cluster_.space(StoragePolicy());
   auto offsite = sessions_.offsiteSummary();
   return {.version = versionText(),
           .settings = describeSettings(view, queries_),
           .ready = cluster_.ready() && sessions_.serving(),
-          .health = describeHealth(env_.clock, sentences),
+          .health = describeHealth(env_.clock, survey.health),
           .nameservers = describeNameServers(group),
           .group = describeGroup(group),
           .stores = kj::mv(stores),
-          .chains = countChains(view, queries_),
+          .chains = survey.chains,
           .view = view.version,
-          .space = {.bytes = space.bytes,
-                    .bytesFree = space.bytesFree,
-                    .bytesReclaimable = sessions_.bytesReclaimable()},
-          .classes = describeClasses(cluster_, queries_, sessions_.oldData(), space),
+          .space = {.bytes = survey.space.bytes,
+                    .bytesFree = survey.space.bytesFree,
+                    .bytesReclaimable = survey.bytesReclaimable},
+          .classes = kj::mv(survey.classes),
           .policies = describePolicies(sessions_.policySummary()),
           .sessions = describeSessions(sessions_),
           .counts = status::Counts{.inodes = counts.inodes,
                                    .orphans = counts.orphans,
                                    .reclaimBlocks = counts.reclaimBlocks,
                                    .damagedFiles = blocks_.damage.damagedFiles(),
-                                   .badBlocks = bad,
-                                   .lostBlocks = lost},
+                                   .badBlocks = survey.badBlocks,
+                                   .lostBlocks = survey.lostBlocks},
           .history = describeHistory(queries_.past(), sessions_.oldData()),
           .quotas = describeQuotas(sessions_.quotaSummary()),
           .snapshots = describeSnapshots(sessions_.snapshotSummary()),
@@ -345,12 +349,12 @@ status::Cluster Admin::statusWith(const std::vector<HealthSentence>& sentences,
           .recalls = describeRecalls(env_, sessions_)};
 }
 
-std::string Admin::metrics() {
+std::string Admin::metricsWith(ClusterSurvey::Result survey) {
   MetricsWriter out;
   addGroupMetrics(options_.group(), out);
   auto counts = queries_.counts();
-  auto chains = countChains(cluster_.view(), queries_);
-  auto space = cluster_.space(StoragePolicy());
+  auto& chains = survey.chains;
+  auto& space = survey.space;
   auto c = sessions_.counters();
   auto gauge = [&out](const char* name, const char* help, uint64_t value) {
     out.gauge(name, help, static_cast<double>(value));
@@ -374,15 +378,16 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_chains", "Chains", chains.total);
   gauge("dfs_nameserver_chains_degraded", "Chains with too few replicas", chains.degraded);
   gauge("dfs_nameserver_chains_waiting", "Chains with no serving member", chains.waiting);
-  auto [bad, lost] = badBlocks(cluster_);
   gauge("dfs_nameserver_damaged_files", "Files with data that has no readable replica",
         blocks_.damage.damagedFiles());
-  gauge("dfs_nameserver_bad_blocks", "Blocks with a replica that fails its checksums", bad);
-  gauge("dfs_nameserver_lost_blocks", "Blocks with no replica that matches its checksums", lost);
+  gauge("dfs_nameserver_bad_blocks", "Blocks with a replica that fails its checksums",
+        survey.badBlocks);
+  gauge("dfs_nameserver_lost_blocks", "Blocks with no replica that matches its checksums",
+        survey.lostBlocks);
   gauge("dfs_nameserver_space_bytes", "Capacity for file data", space.bytes);
   gauge("dfs_nameserver_space_free_bytes", "Free space for file data", space.bytesFree);
   gauge("dfs_nameserver_space_reclaimable_bytes", "Used space that history would give up",
-        sessions_.bytesReclaimable());
+        survey.bytesReclaimable);
   auto sessions = sessions_.reports().status();
   uint64_t recoveries = 0;
   for (auto& session : sessions) recoveries += session.recoveries;
@@ -395,7 +400,7 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_unclaimed_sessions",
         "Sessions that have not reconnected during the grace period after a start",
         c.awaitedSessions);
-  auto sentences = health(cluster_.health());
+  auto& sentences = survey.health;
   gauge("dfs_nameserver_issues", "Issues in the health report",
         std::count_if(sentences.begin(), sentences.end(), [](auto& s) { return !s.notice; }));
   gauge("dfs_nameserver_critical_issues", "Issues that make data or service unavailable",
@@ -406,15 +411,10 @@ std::string Admin::metrics() {
         std::count_if(stores.begin(), stores.end(), [nowSec](auto& store) {
           return !store.second.online && store.second.role.maintainedUntilSec < nowSec;
         }));
-  uint64_t moving = 0, mended = 0;
-  for (auto& node : cluster_.nodes()) {
-    moving += node.moving ? node.moving->work().bytes : 0;
-    mended += node.scrub.mended;
-  }
   gauge("dfs_nameserver_moving_bytes", "Data still to be copied for lost, draining or new stores",
-        moving);
+        survey.movingBytes);
   gauge("dfs_nameserver_mended_blocks",
-        "Bad replicas that the stores have repaired since they started", mended);
+        "Bad replicas that the stores have repaired since they started", survey.mendedBlocks);
   auto& backup = backups_.status();
   gauge("dfs_nameserver_backup_time_seconds", "Unix time of the newest metadata backup",
         backup.newest ? backup.newest->beganSec : 0);
@@ -423,7 +423,7 @@ std::string Admin::metrics() {
   gauge("dfs_nameserver_backup_bytes", "Size of the last backup that this server wrote",
         backup.bytes);
   upkeepMetrics(out, backup, blocks_.scanner.counters());
-  addClassMetrics(describeClasses(cluster_, queries_, sessions_.oldData(), space), out);
+  addClassMetrics(survey.classes, out);
   addPolicyMetrics(sessions_.policySummary(), out);
   latencyMetrics(out, cluster_);
   offsiteMetrics(out, sessions_.offsiteSummary());

@@ -1,6 +1,7 @@
 #include "nameserver/blocks/block_scanner.h"
 
 #include "common/async/retry.h"
+#include "nameserver/blocks/scannable_chains.h"
 
 #include <algorithm>
 
@@ -26,12 +27,6 @@ uint32_t nextPageSize(uint32_t size, uint64_t tookMs) {
 }
 
 }  // namespace
-
-bool isScannable(Cluster& cluster, const ChainInfo& chain) {
-  return chain.servingCount() != 0 && std::ranges::none_of(chain.members, [&](auto& member) {
-           return member.state == MemberState::SERVING && cluster.control(member.node) == nullptr;
-         });
-}
 
 BlockScanner::BlockScanner(Env& env, Kv& kv, Cluster& cluster, std::vector<BlockVisitor*> visitors)
     : env_(env),
@@ -81,6 +76,7 @@ BlockScanner::Due BlockScanner::findDue() {
   bool inGrace = cluster_.isReclaimPaused();
   auto nowMs = now();
   Due due;
+  ScannableChains scannable(cluster_);
   auto next = chains_.begin();
   for (auto& [id, info] : cluster_.view().chains) {
     next = chains_.try_emplace(next, id);
@@ -94,7 +90,7 @@ BlockScanner::Due BlockScanner::findDue() {
     bool isOld =
         last.round != round_ || (last.rescans != rescans_ && nowMs >= last.beganMs + kRescanGapMs);
     bool isDue = isChanged || isRequested || chain.cursor || (isOld && !inGrace);
-    if (!isDue || !isScannable(cluster_, info)) continue;
+    if (!isDue || !scannable.contains(info)) continue;
     (isRequested ? due.requested : due.others).push_back(id);
     due.hasChanges |= isChanged;
   }
@@ -121,7 +117,7 @@ Task<void> BlockScanner::takeTurn(std::vector<ChainId> chains, ChainId* next) {
 
 Task<bool> BlockScanner::step(ChainId id) {
   auto info = cluster_.view().chain(id);
-  if (info == nullptr || !isScannable(cluster_, *info)) co_return false;
+  if (info == nullptr || !ScannableChains(cluster_).contains(*info)) co_return false;
   auto beganMs = now();
   auto& chain = chains_[id];
   if (!chain.cursor) {

@@ -18,9 +18,6 @@
 
 namespace dfs {
 
-bool isScannable(Cluster& cluster, const ChainInfo& chain);
-// It has serving members, and all of them are reachable.
-
 class BlockScanner {
  public:
   BlockScanner(Env& env, Kv& kv, Cluster& cluster, std::vector<BlockVisitor*> visitors);

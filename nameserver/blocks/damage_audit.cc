@@ -1,7 +1,7 @@
 #include "nameserver/blocks/damage_audit.h"
 
 #include "common/async/retry.h"
-#include "nameserver/blocks/block_scanner.h"
+#include "nameserver/blocks/scannable_chains.h"
 
 #include <algorithm>
 
@@ -105,9 +105,10 @@ void DamageAudit::amendHealth(std::vector<HealthSentence>& all) {
   size_t unchecked = 0;
   bool newlyLost = false, capped = false;
   auto changed = readReports();
+  ScannableChains scannable(cluster_);
   for (auto& [id, chain] : cluster_.view().chains) {
     bool isNew = !checked_.contains(id), isChanged = changed.contains(id);
-    if ((!isNew && !isChanged) || !isScannable(cluster_, chain)) continue;
+    if ((!isNew && !isChanged) || !scannable.contains(chain)) continue;
     unchecked += isNew;
     newlyLost |= isChanged;
   }

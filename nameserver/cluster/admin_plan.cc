@@ -37,6 +37,30 @@ struct AdminPlanner {
   }
   AdminPlan unchanged(const std::string& text) const { return {{Errno::OK, node.name + text}}; }
 
+  View changedStores() const {  // without chains
+    View then{.version = view.version, .nodes = view.nodes};
+    then.nodes[node.id] = node;
+    return then;
+  }
+
+  std::string policiesLeftShort() const {
+    // Empty, or a sentence to append. REQUIRES: `node` is as the command leaves it.
+    auto then = changedStores();
+    if (node.role.duty == Duty::REMOVED) then.nodes.erase(node.id);
+    Pools after(then, pools.settings());
+    for (auto policy : pools.settings().policies) {
+      size_t wanted = pools.replicas(policy.replicas),
+             left = after.domains(policy.storageClass).stores;
+      if (left >= wanted || left >= pools.domains(policy.storageClass).stores) continue;
+      std::string ofClass;
+      if (policy.storageClass != StorageClass::ANY)
+        ofClass = std::string(" of class ") + className(policy.storageClass);
+      return ". A storage policy needs " + counted(wanted, "store", "stores") + ofClass +
+             ", and this leaves " + std::to_string(left) + ": see `dfs policy ls`";
+    }
+    return "";
+  }
+
   size_t lastCopies() const {
     // Chains of which it may have what no store in service has.
     size_t count = 0;
@@ -56,8 +80,10 @@ struct AdminPlanner {
     if (node.role.duty == Duty::DRAINING) return unchanged(" is being drained already");
     node.role.duty = Duty::DRAINING;
     node.role.sinceSec = nowSec;
-    auto then = view;
-    then.nodes[node.id] = node;
+    auto then = changedStores();
+    for (auto& [id, chain] : view.chains) {
+      if (chain.stateOf(node.id) != nullptr) then.chains[id] = chain;
+    }
     auto work = heal(then, stores, pools).ofStore[node.id];
     node.role.bytes = work.bytes;
     auto text = sizeText(static_cast<double>(work.bytes)) + " in " + std::to_string(work.chains) +
@@ -66,7 +92,7 @@ struct AdminPlanner {
     if (work.stuck != 0)
       text += ". " + std::to_string(work.stuck) +
               " chains cannot move yet: " + wordsOf(work.why).reason;
-    return granted(text);
+    return granted(text + policiesLeftShort());
   }
 
   AdminPlan cancelDrain() {
@@ -125,7 +151,7 @@ struct AdminPlanner {
                       " chains have one replica fewer until other stores have rebuilt it";
     if (last != 0)
       text += "; data that only it holds in " + std::to_string(last) + " chains is lost";
-    return granted(text, kj::mv(chains), last != 0);
+    return granted(text + policiesLeftShort(), kj::mv(chains), last != 0);
   }
 
   AdminPlan setClass() {
@@ -137,14 +163,15 @@ struct AdminPlanner {
     node.storageClass = wanted;
     if (node.role.duty == Duty::NORMAL && separateClasses(view).size() > 1)
       node.role = {Duty::FILLING, nowSec, 0, node.role.maintainedUntilSec};
-    auto then = view;
-    then.nodes[node.id] = node;
-    auto bytes = assignClasses(then, stores, Pools(then, pools.settings())).bytesToMove;
+    auto then = changedStores();
+    auto bytes =
+        assignClasses(then, view.chains, stores, Pools(then, pools.settings())).bytesToMove;
     for (auto [id, held] : stores.at(node.id).held) {
       auto chain = view.chain(id);
       if (chain != nullptr && !node.isIn(chain->pool.storageClass)) bytes += held;
     }
-    return granted(node.name + " gets class " + name + "; " + movementText(bytes));
+    return granted(node.name + " gets class " + name + "; " + movementText(bytes) +
+                   policiesLeftShort());
   }
 
   AdminPlan giveUpDisk() {
@@ -228,7 +255,7 @@ AdminPlan planUseOfClasses(const AdminCommand& command, const View& view, const 
     text += ", once each class has stores on enough hosts and zones for " +
             std::to_string(pools.replicas()) + " replicas";
   }
-  text += "; " + movementText(assignClasses(view, stores, then).bytesToMove);
+  text += "; " + movementText(assignClasses(view, view.chains, stores, then).bytesToMove);
   return {.reply = {Errno::OK, text}, .useClasses = true};
 }
 

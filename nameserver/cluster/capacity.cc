@@ -24,19 +24,28 @@ uint64_t bytesThatFit(const BytesByDomain& domains, size_t distinct) {
   return fits;
 }
 
-template <typename DomainOf>
-size_t fewestDomains(const View& view, const Pool& pool, size_t replicas, DomainOf domainOf) {
+using Domains = std::array<uint64_t, 3>;  // store, host, zone
+
+Domains domainsOf(const Spread& spread, NodeId id) {
+  return {id.value, spread.hostOf(id), spread.zoneOf(id)};
+}
+
+Domains fewestDomains(const View& view, const Spread& spread, const Pool& pool, size_t replicas) {
   // A chain that could not spread out still takes blocks. Members that are yet to come are assumed to lie apart.
-  auto fewest = replicas;
-  std::vector<uint64_t> domains;
+  Domains fewest{replicas, replicas, replicas};
+  std::vector<Domains> members;
   for (auto& [id, chain] : view.chains) {
     if (!pool.owns(chain)) continue;
-    domains.clear();
-    for (auto& m : chain.members) {
-      auto domain = domainOf(m.node);
-      if (std::ranges::count(domains, domain) == 0) domains.push_back(domain);
+    members.clear();
+    for (auto& m : chain.members) members.push_back(domainsOf(spread, m.node));
+    for (size_t level = 0; level < fewest.size(); ++level) {
+      uint64_t distinct = replicas - std::min(replicas, members.size());
+      for (auto one = members.begin(); one != members.end(); ++one) {
+        auto isSame = [&](auto& other) { return other[level] == (*one)[level]; };
+        distinct += std::none_of(members.begin(), one, isSame);
+      }
+      fewest[level] = std::min(fewest[level], distinct);
     }
-    fewest = std::min(fewest, domains.size() + replicas - std::min(replicas, chain.members.size()));
   }
   return fewest;
 }
@@ -74,23 +83,21 @@ Space usableSpace(const View& view, const Pool& pool, const std::map<NodeId, Sto
   std::map<uint64_t, uint64_t> onDisk;
   for (auto& [id, store] : stores) onDisk[store.disk] += 1;
   Space space{UINT64_MAX, UINT64_MAX, true};
-  auto limitBy = [&](auto domainOf) {
+  Spread spread(view);
+  auto fewest = fewestDomains(view, spread, pool, replicas);
+  for (size_t level = 0; level < fewest.size(); ++level) {
     BytesByDomain total, free;
     for (auto& [id, store] : stores) {
       if (!view.nodes.at(id).isIn(pool.id().storageClass)) continue;
       // A store sees only the sharers that lie next to its directory.
       auto sharers = store.disk == 0 ? store.sharers : onDisk[store.disk];
-      total[domainOf(id)] += store.total * store.sharers / sharers;
-      free[domainOf(id)] += store.full() ? 0 : store.usable() * store.sharers / sharers;
+      auto domain = domainsOf(spread, id)[level];
+      total[domain] += store.total * store.sharers / sharers;
+      free[domain] += store.full() ? 0 : store.usable() * store.sharers / sharers;
     }
-    auto distinct = fewestDomains(view, pool, replicas, domainOf);
-    space.bytes = std::min(space.bytes, bytesThatFit(total, distinct));
-    space.bytesFree = std::min(space.bytesFree, bytesThatFit(free, distinct));
-  };
-  Spread spread(view);
-  limitBy([](NodeId id) { return id.value; });
-  limitBy([&](NodeId id) { return spread.hostOf(id); });
-  limitBy([&](NodeId id) { return spread.zoneOf(id); });
+    space.bytes = std::min(space.bytes, bytesThatFit(total, fewest[level]));
+    space.bytesFree = std::min(space.bytesFree, bytesThatFit(free, fewest[level]));
+  }
   return space;
 }
 

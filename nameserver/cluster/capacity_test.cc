@@ -98,7 +98,7 @@ TEST(Capacity, MoreReplicasAreRefusedIfTheyDoNotFit) {
   chain.members[0].node = NodeId(1);
   auto raise = [&](uint64_t blocks, bool force) {
     auto& first = stores.registry.liveness(NodeId(1));
-    first.held = {{chain.id, blocks * kBlockBytes}};
+    first.held[chain.id] = blocks * kBlockBytes;
     AdminCommand command{{}, schema::Admin::Order::SET_REPLICAS, 0, force, false, 2};
     Pools pools(stores.view, {1});
     return planAdminCommand(command, stores.view, pools, stores.registry, 0).reply.err;

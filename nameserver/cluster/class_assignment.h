@@ -5,6 +5,8 @@
 #include "nameserver/cluster/pool.h"
 #include "nameserver/cluster/store_summary.h"
 
+#include <unordered_set>
+
 namespace dfs {
 
 struct ClassAssignment {
@@ -12,10 +14,14 @@ struct ClassAssignment {
   uint64_t bytesToMove = 0;
 };
 
-ClassAssignment assignClasses(const View& view, const StoreSummaries& stores, const Pools& pools);
-// To all chains that await one. One whose members have the same class gets that. A mixed
-// one gets the class with more room, or if it is empty, the one whose stores are in fewer chains.
+ClassAssignment assignClasses(const View& view, const std::map<ChainId, ChainInfo>& chains,
+                              const StoreSummaries& stores, const Pools& pools);
+// To those chains that await one; of the view only the stores are used. A chain whose members have
+// the same class gets that. A mixed one gets the class with more room, or if it is empty, the one
+// whose stores are in fewer chains.
 
-size_t membersOutside(const View& view, const ChainInfo& chain, StorageClass storageClass);
+using StoreSet = std::unordered_set<uint64_t>;  // quicker to ask for each chain than the view
+StoreSet storesOfClass(const View& view, StorageClass storageClass);
+size_t membersOutside(const ChainInfo& chain, const StoreSet& stores);
 
 }  // namespace dfs

@@ -13,7 +13,7 @@ void offerClasses(std::vector<HealthSentence>& all, const HealthFacts& f) {
   if (f.pools.settings().usesClasses) return;
   auto then = f.pools.withClasses();
   if (then.of({}).size() < 2) return;
-  auto bytes = assignClasses(f.view, f.summaries, then).bytesToMove;
+  auto bytes = assignClasses(f.view, f.view.chains, f.summaries, then).bytesToMove;
   all.push_back({false, "CLASSES_OFF", "the cluster has SSDs and hard disks, and treats them alike",
                  "small files wait for hard disks", "no data moves until you decide",
                  "to keep new small files on SSDs, which first moves " +
@@ -24,9 +24,10 @@ void offerClasses(std::vector<HealthSentence>& all, const HealthFacts& f) {
 void mismatchedChains(std::vector<HealthSentence>& all, const HealthFacts& f, StorageClass wanted) {
   size_t chains = 0;
   uint64_t bytes = 0;
+  auto stores = storesOfClass(f.view, wanted);
   for (auto& [id, chain] : f.view.chains) {
     if (chain.pool.storageClass != wanted) continue;
-    auto outside = membersOutside(f.view, chain, wanted);
+    auto outside = membersOutside(chain, stores);
     auto held = outside == 0 ? 0 : outside * bytesOf(chain, f.summaries);
     chains += held != 0;
     bytes += held;

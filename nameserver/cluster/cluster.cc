@@ -53,9 +53,18 @@ bool ClusterParts::isFull(StorageClass storageClass) {
   return blocksWrites(view(), registry_, pools(), storageClass);
 }
 
-std::vector<HealthSentence> ClusterParts::health() {
-  return clusterHealth({view(), registry_, pools(), registry_.summaries(view()),
-                        controller_.moves(), options_, env_.clock.wallTime().sec});
+void ClusterParts::addHealth(HealthPart part, std::vector<HealthSentence>& all) {
+  auto add = part == HealthPart::STORES   ? storeHealth
+             : part == HealthPart::UPKEEP ? upkeep
+                                          : classHealth;
+  add(all, {view(), registry_, pools(), registry_.summaries(view()), controller_.moves(), options_,
+            env_.clock.wallTime().sec});
+}
+
+std::vector<HealthSentence> Cluster::health() {
+  std::vector<HealthSentence> all;
+  for (auto part : kHealthParts) addHealth(part, all);
+  return all;
 }
 
 kj::Maybe<schema::NodeControl::Client> ClusterParts::control(NodeId node) {
@@ -87,7 +96,7 @@ std::vector<NodeStatus> ClusterParts::nodes() {
       status.scrub = store->scrub;
       status.disk = store->diskState;
       status.traffic = store->traffic;
-      for (auto& [chain, bytes] : store->held) status.heldBytes += bytes;
+      status.heldBytes = store->held.total();
     }
     auto& moves = controller_.moves().ofStore;
     if (moves.count(id) != 0) status.moving = moves.at(id);

@@ -48,6 +48,10 @@ struct HealthSentence {
   // Of the clock on the wall, in place of sinceMs: for what may have begun before this machine started.
 };
 
+enum class HealthPart : uint8_t { STORES, UPKEEP, CLASSES };  // each takes passes over all chains
+inline constexpr std::array kHealthParts{HealthPart::STORES, HealthPart::UPKEEP,
+                                         HealthPart::CLASSES};
+
 struct AdminCommand {
   // As in Admin.order.
   NodeId node;
@@ -179,7 +183,8 @@ class Cluster {
   virtual bool isFull(StorageClass storageClass) = 0;
   // A pool that is in use and has stores of that class takes no new block. ANY: some pool does not.
 
-  virtual std::vector<HealthSentence> health() = 0;
+  virtual void addHealth(HealthPart part, std::vector<HealthSentence>& all) = 0;
+  std::vector<HealthSentence> health();  // all parts
   virtual std::vector<NodeStatus> nodes() = 0;
   virtual kj::Maybe<schema::NodeControl::Client> control(NodeId node) = 0;
   // Null: it is not in service.

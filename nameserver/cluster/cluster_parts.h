@@ -54,7 +54,7 @@ class ClusterParts final : public Cluster {
   std::vector<StorageClass> separateClasses() override;
   Space classSpace(StorageClass storageClass) override;
   bool isFull(StorageClass storageClass) override;
-  std::vector<HealthSentence> health() override;
+  void addHealth(HealthPart part, std::vector<HealthSentence>& all) override;
   std::vector<NodeStatus> nodes() override;
   kj::Maybe<schema::NodeControl::Client> control(NodeId node) override;
   kj::Promise<AdminReply> execute(AdminCommand command) override {

@@ -54,7 +54,7 @@ struct Store {
   const StoreSummary& summary;
   Duty duty;
   StorageClass storageClass;                                                      // SSD or HDD
-  double capacity = static_cast<double>(summary.heldBytes() + summary.room + 1);  // bytes
+  double capacity = static_cast<double>(summary.held.total() + summary.room + 1);  // bytes
   uint64_t load = 0;
   uint64_t places = 0;
   uint64_t fairPlaces[2] = {};

@@ -46,7 +46,8 @@ Task<void> HealingDriver::giveClasses(const StoreSummaries& stores, const Pools&
   if (std::ranges::any_of(stores, [](auto& s) { return s.second.alive && !s.second.counted; }))
     co_return;
   co_await c_.budget.spend(c_.view.chains.size());
-  auto assignment = assignClasses(c_.view, stores, pools);
+  auto assignment = assignClasses(c_.view, c_.view.chains, stores, pools);
+  co_await c_.budget.spend(assignment.chains.size());
   std::vector<ChainInfo> chains;
   for (auto [id, storageClass] : assignment.chains) {
     auto& next = chains.emplace_back(c_.view.chains.at(id));

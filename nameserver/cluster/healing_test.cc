@@ -135,7 +135,7 @@ TEST(Healing, MixedChainsComeToRestApartAndInOneClass) {
       w.chain(id, {{one + 1, SERVING}, {other % hosts.size() + 1, SERVING}},
               random.below(4) * kGib);
     }
-    auto assignment = assignClasses(w.view, w.stores, Pools(w.view, {2, true}));
+    auto assignment = assignClasses(w.view, w.view.chains, w.stores, Pools(w.view, {2, true}));
     ASSERT_EQ(assignment.chains.size(), 60U);
     uint64_t bytesToMove = 0;
     for (auto [id, storageClass] : assignment.chains) {
@@ -292,8 +292,8 @@ TEST(Healing, ANewStoreGetsItsShareAndNothingElseMoves) {
   EXPECT_EQ(w.settle(), 0u);  // none is much fuller than another
   w.node(4).role.duty = Duty::FILLING;
   auto copied = w.settle();
-  EXPECT_EQ(copied * kGib, w.store(4).heldBytes());
-  for (uint64_t id = 1; id <= 4; ++id) EXPECT_NEAR(double(w.store(id).heldBytes()) / kGib, 75, 2);
+  EXPECT_EQ(copied * kGib, w.store(4).held.total());
+  for (uint64_t id = 1; id <= 4; ++id) EXPECT_NEAR(double(w.store(id).held.total()) / kGib, 75, 2);
   EXPECT_TRUE(w.plan().ofStore.empty());
 }
 

@@ -87,6 +87,10 @@ void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& nod
       s.what = "the former " + node.name + " is lost";
       s.doing = "a new store has taken its place";
       s.advice = wordsOf(progress.work().why).advice;
+      if (s.critical) {  // its name is the new store's too
+        s.advice += "; to give up the data that only the former one held: dfs node remove " +
+                    std::to_string(node.id.value) + " --force --yes";
+      }
     } else if (progress.work().stuck != 0 && progress.work().why != Obstacle::NOT_SERVED) {
       s.advice += std::string("; or ") + wordsOf(progress.work().why).advice;
     }
@@ -189,15 +193,22 @@ bool waitsForItsDisk(std::vector<HealthSentence>& all, const Effect& effect,
   return false;
 }
 
-void inService(std::vector<HealthSentence>& all, const Effect& effect,
-               const StoreRegistry& registry, const NodeInfo& node) {
+std::string storeToAdd(const HealthFacts& f, const NodeInfo& like) {
+  bool isHybrid = f.pools.domains(StorageClass::SSD).stores != 0 &&
+                  f.pools.domains(StorageClass::HDD).stores != 0;
+  if (!isHybrid) return "a storage daemon";
+  return like.isIn(StorageClass::SSD) ? "an ssd store" : "an hdd store";
+}
+
+void inService(std::vector<HealthSentence>& all, const Effect& effect, const HealthFacts& f,
+               const NodeInfo& node) {
   if (effect.toResync != 0) {
     all.push_back(
         {false, "STORE_SYNCING",
          node.name + " is resyncing: " + std::to_string(effect.toResync) + " chains remaining",
          effectText(effect), "it catches up automatically", "wait", 0});
   }
-  auto store = registry.find(node.id);
+  auto store = f.registry.find(node.id);
   if (store != nullptr && store->registration != 0 && store->space.full()) {
     all.push_back({true, "STORE_FULL",
                    node.name + " is full: " + std::to_string(store->space.free >> 20) +
@@ -205,7 +216,7 @@ void inService(std::vector<HealthSentence>& all, const Effect& effect,
                    "writes to its chains that need space are refused",
                    "it serves reads and removals; freed blocks are deleted without delay, and its "
                    "data moves to stores with free space",
-                   "remove files, or add a storage daemon", store->fullSinceMs});
+                   "remove files, or add " + storeToAdd(f, node), store->fullSinceMs});
   }
 }
 
@@ -300,11 +311,10 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const StoreRe
 
 }  // namespace
 
-std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
+void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts) {
   auto& view = facts.view;
   auto& registry = facts.registry;
   Pool pool(view, facts.pools.settings().replicas);
-  std::vector<HealthSentence> all;
   waitingChains(all, view, registry);
   badBlocks(all, view, registry);
   auto effects = effectsOf(facts);
@@ -323,12 +333,10 @@ std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
         unheard(all, effect, registry, node);
         break;
       default:
-        inService(all, effect, registry, node);
+        inService(all, effect, facts, node);
         break;
     }
   }
-  upkeep(all, facts);
-  classHealth(all, facts);
   bool none = view.chains.empty();
   if (pool.width() < pool.replicas() || none) {
     auto wanted = std::max<size_t>(pool.replicas(), none ? facts.options.nodesExpected : 0);
@@ -339,7 +347,6 @@ std::vector<HealthSentence> clusterHealth(const HealthFacts& facts) {
                    "chains are created when more daemons register", "start more storage daemons",
                    registry.startMs()});
   }
-  return all;
 }
 
 }  // namespace dfs

@@ -16,9 +16,9 @@ struct HealthFacts {
   int64_t nowSec;  // of the clock on the wall
 };
 
-std::vector<HealthSentence> clusterHealth(const HealthFacts& facts);
+void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STORE_DOWN, STORE_EMPTY, STORE_DISK_OLDER, STORE_BROKEN, STORE_UNHEARD, STORE_SYNCING, STORE_FULL,
-// BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES; and those of the next two.
+// BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES.
 
 void upkeep(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STORE_IMPAIRED, STORES_APART, REPLICAS_TOGETHER, STORE_SLOW, CHAINS_SHORT, SCRUB_LATE; STORE_DRAINING, a notice while it gets on; and the notices STORE_DRAINED, STORE_FILLING,

@@ -23,14 +23,24 @@ HealthSentence notice(const char* code, std::string what, std::string effect, st
           kj::mv(advice), 0,    true,         sinceSec};
 }
 
-void duty(Sentences& all, const HealthFacts& f, const NodeInfo& node) {
+std::set<NodeId> drainedStores(const View& view) {
+  std::set<NodeId> drained;
+  for (auto& [id, node] : view.nodes) {
+    if (node.role.duty == Duty::DRAINING) drained.insert(id);
+  }
+  for (auto& [id, chain] : view.chains) {
+    if (drained.empty()) break;
+    for (auto& m : chain.members) drained.erase(m.node);
+  }
+  return drained;
+}
+
+void duty(Sentences& all, const HealthFacts& f, const NodeInfo& node, bool isDrained) {
   auto& role = node.role;
   auto found = f.moves.ofStore.find(node.id);
   auto progress = found == f.moves.ofStore.end() ? MoveProgress() : found->second;
   std::string advice = wordsOf(progress.work().why).advice;
-  auto member = [&](auto& entry) { return entry.second.stateOf(node.id) != nullptr; };
-  if (role.duty == Duty::DRAINING &&
-      std::none_of(f.view.chains.begin(), f.view.chains.end(), member)) {
+  if (isDrained) {
     all.push_back(notice("STORE_DRAINED", node.name + " is drained",
                          "it holds nothing that is needed", "it gets no new data",
                          "dfs node remove " + node.name + " --yes", role.sinceSec));
@@ -217,8 +227,9 @@ void upkeep(Sentences& all, const HealthFacts& f) {
   apart(all, f);
   replicasTogether(all, f);
   slowStores(all, f);
+  auto drained = drainedStores(f.view);
   for (auto& [id, node] : f.view.nodes) {
-    duty(all, f, node);
+    duty(all, f, node, drained.contains(id));
     if (f.summaries.at(id).alive) disk(all, f, node, *f.registry.find(id));
   }
   auto &lacking = f.moves.lacking, &evening = f.moves.evening;

@@ -110,6 +110,7 @@ Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, con
   if (blocks == 0) return Places();
   auto ids = pools.of(policy);
   auto first = (size == FileSize::SMALL ? ids.front() : ids.back()).storageClass;
+  auto ofFirstClass = storesOfClass(view, first);
   bool serving = false;
   std::vector<Candidate> from;
   std::tuple<bool, bool, bool> best{true, true, true};
@@ -119,7 +120,7 @@ Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, con
     serving = true;
     if (room->bytes < kBlockBytes) continue;
     std::tuple rank(chain->servingCount() != chain->members.size(), ids.size() > 1 && room->isTight,
-                    chain->pool.storageClass != first || membersOutside(view, *chain, first) != 0);
+                    chain->pool.storageClass != first || membersOutside(*chain, ofFirstClass) != 0);
     if (rank > best) continue;
     if (rank < std::exchange(best, rank)) from.clear();
     from.push_back({chain->id, static_cast<double>(room->bytes)});

@@ -117,7 +117,7 @@ TEST(Pools, ClassesTakeEffectWhenTheSecondMachineJoins) {
   t.settle();
   t.expectSplit();
   for (auto& [id, chain] : t.state.now.chains)
-    EXPECT_EQ(membersOutside(t.state.now, chain, chain.pool.storageClass), 0U);
+    EXPECT_EQ(membersOutside(chain, storesOfClass(t.state.now, chain.pool.storageClass)), 0U);
 }
 
 TEST(Pools, AnUpgradedClusterChangesNothingUntilClassesAreTurnedOn) {

@@ -18,6 +18,7 @@ kj::Promise<AdminReply> StoreCommands::submit(AdminCommand command) {
 
 Task<void> StoreCommands::executeQueued() {
   for (; !queue_.empty(); queue_.pop_front()) {
+    co_await c_.budget.spend(c_.view.chains.size());
     auto command = queue_.front().command;
     auto plan = planAdminCommand(command, c_.view, c_.publisher.pools(), c_.registry,
                                  c_.clock.wallTime().sec);

@@ -61,7 +61,7 @@ struct StoreLiveness {
   std::map<ChainId, uint64_t> asks;  // chains for which it asks to serve, in that epoch
   bool canCompare = false;           // MemberReport
   std::set<ChainId> untouched;       // chains whose data is unchanged since its clean shutdown
-  std::map<ChainId, uint64_t> held;  // bytes
+  HeldBytes held;
   bool counting = false;             // `held` is yet to come
   std::map<NodeId, FaultyLink> faultyLinks;
   bool congested = false;

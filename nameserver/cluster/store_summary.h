@@ -3,6 +3,7 @@
 // StoreRegistry at one instant.
 
 #include "common/cluster/view.h"
+#include "nameserver/cluster/held_bytes.h"
 #include "nameserver/cluster/suspicion.h"
 
 namespace dfs {
@@ -13,21 +14,13 @@ struct StoreSummary {
   bool lost = false;                      // away for so long that its copies are made anew
   bool counted = false;                   // `held` is known
   uint64_t room = 0;                      // bytes that it can still take
-  std::map<ChainId, uint64_t> held = {};  // bytes
+  HeldBytes held = {};
   std::set<ChainId> bad = {};             // chains of which it has a bad copy
   std::map<NodeId, bool> apart = {};
   // Stores that it does not reach, or they it; whether for as long as makes a store lost.
   Suspicion suspicion = {};
 
-  uint64_t heldOf(ChainId chain) const {
-    auto found = held.find(chain);
-    return found == held.end() ? 0 : found->second;
-  }
-  uint64_t heldBytes() const {
-    uint64_t sum = 0;
-    for (auto& [chain, bytes] : held) sum += bytes;
-    return sum;
-  }
+  uint64_t heldOf(ChainId chain) const { return held.of(chain); }
 };
 using StoreSummaries = std::map<NodeId, StoreSummary>;  // of every node of the view
 

@@ -162,6 +162,9 @@ class PlacementBench {
     phase("one disk lost, one new", 20);
     stores_[42].stop();
     phase("one disk lost", 14);
+    auto drain = leader().execute({.node = NodeId(7), .what = schema::Admin::Order::DRAIN});
+    phase("one disk is drained", 2);
+    KJ_REQUIRE(cluster_.world.wait(kj::mv(drain)).err == Errno::OK);
     for (auto& store : stores_) store.stop();
     cluster_.killNames();
     startLeader();
@@ -226,10 +229,14 @@ class PlacementBench {
     };
     timed("placing 256 blocks", [this]() { return leader().place({}, FileSize::LARGE, 256); });
     timed("statfs", [this]() { return leader().space({}); });
-    timed("HTTP /status", [this]() { return cluster_.name(0).statusJson(); });
-    kj::Promise<std::string> status = cluster_.status();
-    phase("  dfs status", 1);
-    KJ_REQUIRE(!cluster_.world.wait(kj::mv(status)).empty());
+    report("  HTTP /status", cluster_.name(0).statusInSteps());
+    report("  HTTP /metrics", cluster_.name(0).metricsInSteps());
+    report("  dfs status", cluster_.status());
+  }
+
+  void report(const char* name, kj::Promise<std::string> text) {
+    phase(name, 1);
+    KJ_REQUIRE(!cluster_.world.wait(kj::mv(text)).empty());
   }
 
   SimCluster cluster_{1, {.stores = 0, .clients = 1, .replicas = 2, .replaceAfterMs = 8'000}};

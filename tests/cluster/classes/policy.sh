@@ -29,6 +29,7 @@ equal "$(fields '.default, .effectiveReplicas' policy show tree)" "true 2"
 say "set, show and ls"
 ends_with 0 'survives  *the loss of 2 disks or 2 machines' "$DFS" policy set tree/db --replicas 3 --class hdd
 grep -q 'up to 1.0 MiB .*dfs policy apply tree/db' "$ROOT/said" || fail "$(cat "$ROOT/said")"
+ends_with 0 'policy needs 3 stores of class hdd, and this leaves 2' ask node drain store1
 equal "$(fields '.replicas, .class, .unconvertedBytesMax' policy set tree/db/logs --replicas 2 --yes)" "2 hdd 0"
 equal "$(fields '.replicas, .class' policy set tree/db/logs --class ssd)" "2 ssd"
 equal "$(fields '.own, .source, .hostFailures, .bytesFree > 0' policy show tree/db/logs/old)" "false tree/db/logs 1 true"

@@ -119,7 +119,7 @@ class FakeCluster final : public dfs::Cluster {
   bool isFull(StorageClass one) override {
     return classes.contains(one) ? classes.at(one).bytesFree == 0 : !hasRoom;
   }
-  std::vector<HealthSentence> health() override { return {}; }
+  void addHealth(HealthPart, std::vector<HealthSentence>&) override {}
   std::vector<NodeStatus> nodes() override { return {}; }
   kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
   kj::Promise<AdminReply> execute(AdminCommand) override { return kj::NEVER_DONE; }

@@ -1,0 +1,35 @@
+#pragma once
+// Which chains can be scanned at this instant. Each store is looked up once, however many chains it has.
+//
+// Thread: the loop's. Owner: a function, which does not keep it across a wait.
+
+#include "nameserver/cluster/cluster.h"
+
+#include <algorithm>
+#include <unordered_map>
+
+namespace dfs {
+
+class ScannableChains {
+ public:
+  explicit ScannableChains(Cluster& cluster) : cluster_(cluster) {}
+
+  bool contains(const ChainInfo& chain) {
+    // It has serving members, and all of them are reachable.
+    return chain.servingCount() != 0 && std::ranges::all_of(chain.members, [this](auto& member) {
+             return member.state != MemberState::SERVING || isReachable(member.node);
+           });
+  }
+
+ private:
+  bool isReachable(NodeId store) {
+    auto [known, isNew] = reachable_.try_emplace(store.value);
+    if (isNew) known->second = cluster_.control(store) != nullptr;
+    return known->second;
+  }
+
+  Cluster& cluster_;
+  std::unordered_map<uint64_t, bool> reachable_;
+};
+
+}  // namespace dfs
