@@ -42,7 +42,7 @@ Task<ReplayResult> MetadataReplay::run() {
   // This waits until the old session's leases have passed on, and with them its locks.
   co_await server_.stateOf(steps_.front().versions.front().ino);
   co_await dropApplied();
-  ReplayResult result{.isComplete = true};
+  bool isComplete = true;
   for (auto& step : steps_) {
     for (auto& one : step.versions) versions_.try_emplace(one.ino, one.before);
     modes_.try_emplace(step.subject, step.modeBefore);
@@ -52,17 +52,17 @@ Task<ReplayResult> MetadataReplay::run() {
       err = co_await repeat(step);
     }
     if (err == Errno::OK) continue;
-    result.isComplete = false;
+    isComplete = false;
     auto what = step.root().asReader().getDo();
-    if (setsMode(what) || setsOwner(what)) result.unprotected.insert(step.subject);
+    if (setsMode(what) || setsOwner(what)) unprotected_.insert(step.subject);
     auto last = co_await askLastUse(session_, step.subject, WorkOrigin());
     auto entry = entryOf(step);
     if (entry.first) last.path = co_await pathForLog(session_, entry.first, entry.second);
     KJ_LOG(ERROR, "a metadata change of the ended session conflicts with later work and is dropped",
            last.path.c_str(), nameOf(err));
   }
-  result.isComplete = result.isComplete && diverted_.empty();
-  co_return kj::mv(result);
+  co_return ReplayResult{.isComplete = isComplete && diverted_.empty(),
+                         .unprotected = kj::mv(unprotected_)};
 }
 
 Task<void> MetadataReplay::dropApplied() {
@@ -146,8 +146,18 @@ Task<Errno> MetadataReplay::renameOrRemove(Step& step) {
     auto state = co_await server_.stateOf(step.subject);
     if (state.links == 0) err = Errno::OK;  // others have removed it too
   }
-  if (err == Errno::OK) diverted_.erase(step.subject);
+  bool wasDiverted = err == Errno::OK && diverted_.erase(step.subject) != 0;
+  if (wasDiverted && what.isRename()) err = co_await restoreMode(step.subject);
   co_return err;
+}
+
+Task<Errno> MetadataReplay::restoreMode(InodeId ino) {
+  // It stays private if a step was dropped that may have been meant to protect it.
+  if (unprotected_.contains(ino)) co_return Errno::OK;
+  auto now = co_await server_.stateOf(ino);
+  if (now.mode == modes_[ino]) co_return Errno::OK;
+  auto& creation = *std::ranges::find(steps_, ino, &Step::subject);
+  co_return co_await chmod(creation, modes_[ino], expected(ino));
 }
 
 Task<Errno> MetadataReplay::narrowMode(Step& step) {
@@ -160,21 +170,26 @@ Task<Errno> MetadataReplay::narrowMode(Step& step) {
   for (int tries = 0; tries < kTries; ++tries) {
     auto now = co_await server_.stateOf(step.subject);
     if (now.mode != modes_[step.subject] || (now.mode & ~wanted) == 0) break;
-    capnp::MallocMessageBuilder message;
-    auto command = message.initRoot<schema::Command>();
-    command.setCredentials(step.root().getCredentials());
-    auto chmod = command.getDo().initSetattr();
-    chmod.setIno(step.subject.value);
-    chmod.getSet().setMode(true);
-    chmod.setMode(now.mode & wanted);
-    Precondition unchanged{{step.subject, now.version}};
-    auto err = co_await send(command, unchanged);
-    if (err == Errno::CHANGED) continue;
-    if (err != Errno::OK) co_return err;
-    modes_[step.subject] = chmod.getMode();
-    break;
+    Precondition::Expected unchanged{step.subject, now.version};
+    auto err = co_await chmod(step, now.mode & wanted, unchanged);
+    if (err == Errno::OK) break;
+    if (err != Errno::CHANGED) co_return err;
   }
   co_return Errno::CHANGED;
+}
+
+Task<Errno> MetadataReplay::chmod(Step& step, uint32_t mode, Precondition::Expected subject) {
+  capnp::MallocMessageBuilder message;
+  auto command = message.initRoot<schema::Command>();
+  command.setCredentials(step.root().getCredentials());
+  auto setattr = command.getDo().initSetattr();
+  setattr.setIno(step.subject.value);
+  setattr.getSet().setMode(true);
+  setattr.setMode(mode);
+  Precondition unchanged{subject};
+  auto err = co_await send(command, unchanged);
+  if (err == Errno::OK) modes_[step.subject] = mode;
+  co_return err;
 }
 
 Precondition::Expected MetadataReplay::expected(InodeId ino) const {

@@ -35,7 +35,9 @@ class MetadataReplay {
   Task<Errno> repeat(Step& step);
   Task<Errno> create(Step& step);
   Task<Errno> renameOrRemove(Step& step);
+  Task<Errno> restoreMode(InodeId ino);  // of a diverted file that has got its final name
   Task<Errno> narrowMode(Step& step);
+  Task<Errno> chmod(Step& step, uint32_t mode, Precondition::Expected subject);  // as its caller
   Task<Errno> send(schema::Command::Reader command, Precondition precondition);
   Precondition::Expected expected(InodeId ino) const;
 
@@ -47,6 +49,7 @@ class MetadataReplay {
   std::map<InodeId, uint64_t> versions_;
   std::map<InodeId, uint32_t> modes_;
   std::map<InodeId, std::string> diverted_;  // created under this name, because theirs was taken
+  std::set<InodeId> unprotected_;            // a change of their mode, ACL or owner was dropped
 };
 
 OpLog::Replay metadataReplayOf(Session& session, Mutations& mutations, WorkOrigin origin);

@@ -243,6 +243,34 @@ TEST(RecoveryHistories, UnsentNamesGiveWayToLaterWork) {
   }
 }
 
+TEST(RecoveryHistories, D5AFileWhoseTemporaryNameIsTakenKeepsItsMode) {
+  for (bool newestFormat : {true, false}) {
+    Returning c(newestFormat);
+    c.isolate(c.clientName(0));
+    ASSERT_TRUE(c.get(c.vfs(0).create(c.home, "tmp", 0644, O_RDWR | O_CREAT, {})).ok());
+    ASSERT_EQ(c.get(c.vfs(0).rename(c.home, "tmp", c.home, "final", 0, {})), Errno::OK);
+    c.leave();
+    c.written("tmp", "theirs", 1);
+    c.comeBack();
+    EXPECT_EQ(c.look("final")->mode, 0644U);
+    EXPECT_EQ(c.text("tmp") + c.text(c.copyOf("tmp")), "theirsabsent");
+    EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
+  }
+}
+
+TEST(RecoveryHistories, D5ARenameDoesNotOpenAFileWhoseChmodWasDropped) {
+  Returning c;
+  c.isolate(c.clientName(0));
+  auto made = *c.get(c.vfs(0).create(c.home, "tmp", 0644, O_RDWR | O_CREAT, {}));
+  c.chmod(0, made.attr.ino, 0640);
+  ASSERT_EQ(c.get(c.vfs(0).rename(c.home, "tmp", c.home, "final", 0, {})), Errno::OK);
+  c.leave();
+  c.written("tmp", "theirs", 1);
+  c.comeBack();
+  EXPECT_EQ(c.look("final")->mode, 0600U);
+  EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::IO);
+}
+
 TEST(RecoveryHistories, D5AnUnansweredCreationDoesNotUndoARemoval) {
   Returning c;
   c.world.network.cut("names", c.clientName(0));
