@@ -11,6 +11,7 @@ namespace {
 
 constexpr uint32_t kBlocksPerCall = 1000;
 constexpr uint64_t kTailsGoneMs = 700'000;  // beyond the period of the search for them
+constexpr uint64_t kStraysGoneMs = 9'000;   // a store deletes them within two rounds of 4 s
 
 bool lacksOnlyLostUnits(SimCluster& cluster, BlockStore& store, BlockId block, uint32_t length) {
   // Unsynced writes that a power cut took stay marked as lost (B5). Every other unit must read.
@@ -83,6 +84,30 @@ std::vector<std::string> unreferencedTails(SimCluster& cluster) {
   return tails;
 }
 
+std::map<NodeId, uint32_t> runningStores(SimCluster& cluster, const View& view) {
+  std::map<NodeId, uint32_t> storeOf;
+  for (auto& [id, node] : view.nodes) {
+    for (uint32_t i = 0; i < cluster.stores(); ++i) {
+      if (node.name == cluster.storeName(i) && cluster.storeRuns(i)) storeOf[id] = i;
+    }
+  }
+  return storeOf;
+}
+
+std::vector<std::string> strayBlocks(SimCluster& cluster) {
+  std::vector<std::string> strays;
+  auto view = KJ_REQUIRE_NONNULL(cluster.view(), "no view");
+  for (auto [id, i] : runningStores(cluster, view)) {
+    for (auto block : cluster.store(i).store().list(BlockId(), UINT32_MAX)) {
+      auto* chain = view.chain(block.chain());
+      if (chain != nullptr && chain->stateOf(id) == nullptr)
+        strays.emplace_back(
+            kj::str("block ", block.value, " is left on ", cluster.storeName(i)).cStr());
+    }
+  }
+  return strays;
+}
+
 }  // namespace
 
 std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpected) {
@@ -97,16 +122,15 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
   for (uint64_t ms = 0; ms < kTailsGoneMs && !unreferencedTails(cluster).empty(); ms += 1000)
     cluster.pass(1000);
   for (auto& tail : unreferencedTails(cluster)) problems.push_back(tail);
+  // H2: a chain may have moved just now.
+  for (uint64_t ms = 0; ms < kStraysGoneMs && !strayBlocks(cluster).empty(); ms += 1000)
+    cluster.pass(1000);
+  for (auto& stray : strayBlocks(cluster)) problems.push_back(stray);
   std::map<uint64_t, schema::Admin::Use> named;
   if (!cluster.done(60'000, askNamed(cluster, named)))
     problems.push_back("namedBlocks does not end");
   auto v = KJ_REQUIRE_NONNULL(cluster.view(), "no view");
-  std::map<NodeId, uint32_t> storeOf;
-  for (auto& [id, node] : v.nodes) {
-    for (uint32_t i = 0; i < cluster.stores(); ++i) {
-      if (node.name == cluster.storeName(i) && cluster.storeRuns(i)) storeOf[id] = i;
-    }
-  }
+  auto storeOf = runningStores(cluster, v);
   std::set<uint64_t> lying;
   for (uint32_t i = 0; i < cluster.stores(); ++i) {
     if (!cluster.storeRuns(i)) continue;
@@ -136,12 +160,6 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
     if (chain == nullptr) {
       problems.push_back("block without a chain: " + std::to_string(value));
       continue;
-    }
-    for (auto& [id, i] : storeOf) {
-      bool stray = chain->stateOf(id) == nullptr && cluster.store(i).store().find(block) != nullptr;
-      if (stray)
-        problems.push_back("block " + std::to_string(value) + " is left on " +
-                           cluster.storeName(i));
     }
     std::string first;
     for (auto& member : chain->members) {

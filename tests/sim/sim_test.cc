@@ -100,6 +100,16 @@ TEST(Simulator, AReportedLossIncludesWritesSinceThePowerCut) {
   for (auto& failure : runSeed(2473, 0).failures) ADD_FAILURE() << failure;
 }
 
+TEST(Simulator, AReplayedFileKeepsItsModeThoughItsFirstNameIsTaken) {
+  quietLog();
+  for (auto& failure : runReplayRaces(369, 0).failures) ADD_FAILURE() << failure;
+}
+
+TEST(Simulator, BlocksLeaveAStoreThatALateChangeOfClassTookFromTheirChain) {
+  quietLog();
+  for (auto& failure : runGroupSeed(474, 0).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SameSeedSameTrace) {
   quietLog();
   for (uint64_t seed = 1; seed <= 4; ++seed) {
