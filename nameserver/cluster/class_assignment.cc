@@ -1,6 +1,5 @@
 #include "nameserver/cluster/class_assignment.h"
 
-#include <algorithm>
 #include <unordered_map>
 
 namespace dfs {
@@ -12,7 +11,7 @@ class ClassChooser {
       : ssds_(storesOfClass(view, StorageClass::SSD)), pools_(pools) {
     for (auto& [id, store] : stores) {
       auto& node = view.nodes.at(id);
-      stores_[id.value] = &store;
+      stores_.emplace(id, store);
       if (store.alive && node.role.duty != Duty::DRAINING)
         ssdLeadBytes_ += sign(node.isIn(StorageClass::SSD)) * static_cast<double>(store.room);
     }
@@ -26,11 +25,11 @@ class ClassChooser {
     if (choices.size() == 1) {
       isSsd = choices[0].storageClass == StorageClass::SSD;
     } else if (ssds != 0 && hdds != 0) {
-      isSsd = (bytesIn(chain) == 0 ? ssdLeadPlaces_ : ssdLeadBytes_) > 0;
+      isSsd = (bytesOf(chain, stores_) == 0 ? ssdLeadPlaces_ : ssdLeadBytes_) > 0;
     }
     auto chosen = isSsd ? StorageClass::SSD : StorageClass::HDD;
     auto leaving = isSsd ? hdds : ssds;
-    auto moved = leaving == 0 ? 0 : leaving * bytesIn(chain);
+    auto moved = leaving == 0 ? 0 : leaving * bytesOf(chain, stores_);
     bytesToMove += moved;
     ssdLeadBytes_ -= sign(isSsd) * 2 * static_cast<double>(moved);  // the other class gains it
     ssdLeadPlaces_ -= sign(isSsd) / static_cast<double>(pools_.domains(chosen).stores);
@@ -42,14 +41,8 @@ class ClassChooser {
  private:
   static double sign(bool isSsd) { return isSsd ? 1 : -1; }
 
-  uint64_t bytesIn(const ChainInfo& chain) const {
-    uint64_t most = 0;
-    for (auto& m : chain.members) most = std::max(most, stores_.at(m.node.value)->heldOf(chain.id));
-    return most;
-  }
-
   const StoreSet ssds_;
-  std::unordered_map<uint64_t, const StoreSummary*> stores_;
+  std::unordered_map<NodeId, const StoreSummary&> stores_;  // faster than the tree
   const Pools& pools_;
   double ssdLeadBytes_ = 0, ssdLeadPlaces_ = 0;  // how much more room the SSDs will have
 };

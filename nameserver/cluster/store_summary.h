@@ -24,9 +24,13 @@ struct StoreSummary {
 };
 using StoreSummaries = std::map<NodeId, StoreSummary>;  // of every node of the view
 
-inline uint64_t bytesOf(const ChainInfo& chain, const StoreSummaries& stores) {
+template <typename Stores> uint64_t bytesOf(const ChainInfo& chain, const Stores& stores) {
+  // stores: StoreSummaries, or another map from a NodeId to its summary.
   uint64_t most = 0;
-  for (auto& m : chain.members) most = std::max(most, stores.at(m.node).heldOf(chain.id));
+  for (auto& m : chain.members) {
+    const StoreSummary& store = stores.at(m.node);
+    most = std::max(most, store.heldOf(chain.id));
+  }
   return most;
 }
 
