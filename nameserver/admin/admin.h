@@ -55,7 +55,7 @@ class Admin {
   std::vector<HealthSentence> health(
       std::vector<HealthSentence> sentences);  // adds to the cluster's
   status::Cluster statusWith(ClusterSurvey::Result survey, std::vector<status::Store> stores);
-  std::string metricsWith(ClusterSurvey::Result survey);
+  std::string metricsWith(const ClusterSurvey::Result& survey);
   kj::Promise<void> pause();             // lets the loop poll
   ClusterSurvey::Result surveyAtOnce();  // these two complete its health report
   Task<ClusterSurvey::Result> surveyInSteps();
