@@ -1,6 +1,7 @@
 #include "fuse-client/meta/metadata_replay.h"
 
 #include "common/posix/command_traits.h"
+#include "common/posix/inode_rules.h"
 #include "common/posix/touched.h"
 
 #include <algorithm>
@@ -61,6 +62,7 @@ Task<ReplayResult> MetadataReplay::run() {
     KJ_LOG(ERROR, "a metadata change of the ended session conflicts with later work and is dropped",
            last.path.c_str(), nameOf(err));
   }
+  co_await logDiverted();
   co_return ReplayResult{.isComplete = isComplete && diverted_.empty(),
                          .unprotected = kj::mv(unprotected_)};
 }
@@ -118,17 +120,22 @@ Task<Errno> MetadataReplay::create(Step& step) {
   auto err = co_await send(step.root(), Precondition());
   if (err != Errno::EXIST) co_return err;
 
-  auto entry = entryOf(step);
-  auto name = recoveredName(entry.second, step.subject, session_.clock().wallTime());
+  auto name = recoveredName(entryOf(step).second, step.subject, session_.clock().wallTime());
   what.setName(nameBytes(name));
   what.setMode(what.getMode() & 0700);
   diverted_[step.subject] = name;
-  err = co_await send(step.root(), Precondition());
-  if (err != Errno::OK) co_return err;
-  auto path = co_await pathForLog(session_, entry.first, name);
-  KJ_LOG(ERROR, "a name was taken while this mount was unreachable; its own version is kept as",
-         path.c_str());
-  co_return Errno::OK;
+  co_return co_await send(step.root(), Precondition());
+}
+
+Task<void> MetadataReplay::logDiverted() {
+  for (auto& step : steps_) {
+    if (!step.root().getDo().isCreate() || !diverted_.contains(step.subject)) continue;
+    auto state = co_await server_.stateOf(step.subject);
+    if (state.links == 0) continue;
+    auto path = co_await pathForLog(session_, entryOf(step).first, diverted_.at(step.subject));
+    KJ_LOG(ERROR, "a name was taken while this mount was unreachable; its own version is kept as",
+           path.c_str());
+  }
 }
 
 Task<Errno> MetadataReplay::renameOrRemove(Step& step) {
@@ -157,7 +164,15 @@ Task<Errno> MetadataReplay::restoreMode(InodeId ino) {
   auto now = co_await server_.stateOf(ino);
   if (now.mode == modes_[ino]) co_return Errno::OK;
   auto& creation = *std::ranges::find(steps_, ino, &Step::subject);
-  co_return co_await chmod(creation, modes_[ino], expected(ino));
+  if ((now.mode & kSetGid) == 0) co_return co_await chmod(creation, modes_[ino], expected(ino));
+  // It has inherited that bit, which a chmod by somebody outside its group would clear.
+  constexpr auto kFsetid = uint64_t{1} << static_cast<uint8_t>(Capability::FSETID);
+  auto credentials = creation.root().getCredentials();
+  credentials.setCapabilities(credentials.getCapabilities() | kFsetid);
+  auto err = co_await chmod(creation, modes_[ino], expected(ino));
+  if (err != Errno::OK) co_return err;
+  now = co_await server_.stateOf(ino);  // a restricted machine has no capabilities
+  co_return now.mode == modes_[ino] ? Errno::OK : Errno::PERM;
 }
 
 Task<Errno> MetadataReplay::narrowMode(Step& step) {

@@ -34,6 +34,7 @@ class MetadataReplay {
   Task<size_t> guessApplied();  // how many steps, for a name server that does not know
   Task<Errno> repeat(Step& step);
   Task<Errno> create(Step& step);
+  Task<void> logDiverted();  // at the end: later steps may rename or remove them
   Task<Errno> renameOrRemove(Step& step);
   Task<Errno> restoreMode(InodeId ino);  // of a diverted file that has got its final name
   Task<Errno> narrowMode(Step& step);

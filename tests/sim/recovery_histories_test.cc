@@ -258,6 +258,21 @@ TEST(RecoveryHistories, D5AFileWhoseTemporaryNameIsTakenKeepsItsMode) {
   }
 }
 
+TEST(RecoveryHistories, D5ADirectoryWhoseTemporaryNameIsTakenKeepsItsSetGroupId) {
+  Returning c;
+  Caller outsider{.uid = 1500, .gid = 1500};
+  c.chmod(0, c.home, 02777);
+  c.saved("second", "commits the mode");
+  c.isolate(c.clientName(0));
+  ASSERT_EQ(c.get(c.vfs(0).mkdir(c.home, "tmp", 0755, outsider))->mode, 02755U);
+  ASSERT_EQ(c.get(c.vfs(0).rename(c.home, "tmp", c.home, "final", 0, outsider)), Errno::OK);
+  c.leave();
+  c.written("tmp", "theirs", 1);
+  c.comeBack();
+  EXPECT_EQ(c.look("final")->mode, 02755U);
+  EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
+}
+
 TEST(RecoveryHistories, D5ARenameDoesNotOpenAFileWhoseChmodWasDropped) {
   Returning c;
   c.isolate(c.clientName(0));
