@@ -80,6 +80,10 @@ Task<Errno> Copier::into(HeldInode target, TreeEntry entry, std::string path) {
 }
 
 Task<Outcome<uint32_t>> Copier::permissions(Attr from, Attr parent) {
+  // Until settle(), an inherited ACL must admit nobody. Where there is none, the directories of an
+  // interrupted copy stay accessible.
+  if (options_.preserve && (parent.xattrs || from.kind != schema::Kind::DIRECTORY))
+    co_return from.mode& S_IRWXU;
   auto acl = co_await tree_.accessList(from);
   if (!acl.ok()) co_return acl.err();
   auto group = (parent.mode & S_ISGID) != 0 ? parent.gid : tree_.caller().gid;
@@ -105,7 +109,12 @@ Task<Outcome<HeldInode>> Copier::emptyDirectory(Attr from, Spot to) {
   auto mode = co_await permissions(from, *to.directory);
   if (!mode.ok()) co_return mode.err();
   auto made = co_await tree_.makeDirectory(to, *mode | S_IRWXU | (from.mode & S_ISVTX));
-  if (made.ok() && options_.preserve && tree_.isPast(from))
+  if (!made.ok() || !options_.preserve) co_return kj::mv(made);
+  if ((*made)->xattrs) {  // the parent may have got a default ACL since it was looked up
+    auto err = co_await makePrivate(tree_, **made);
+    if (err != Errno::OK) co_return err;
+  }
+  if (tree_.isPast(from))
     co_await overrides_.restore(to.directory->ino, (*made)->ino, vfs_.past().origin(from.ino),
                                 from.btime);
   co_return kj::mv(made);

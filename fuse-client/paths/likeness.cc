@@ -49,14 +49,54 @@ Task<Errno> copyAttributes(Tree& tree, Attr from, Attr to, Choice chosen) {
   co_return Errno::OK;
 }
 
-Task<Errno> dropLists(Tree& tree, Attr of) {
-  // Those that it has inherited from its directory.
+Task<Errno> replaceAcl(Tree& tree, Attr of, std::string_view name, Acl acl) {
+  // In one step. An empty one removes it. `name` is a constant.
+  if (!acl.empty()) {
+    auto bytes = acl.encode();
+    co_return co_await tree.vfs().setxattr(of.ino, std::string(name),
+                                           kj::heapArray(bytes.data(), bytes.size()),
+                                           Vfs::Replace::EITHER, tree.caller());
+  }
   if (!of.xattrs) co_return Errno::OK;
-  for (auto name : {kAccessAclName, kDefaultAclName}) {
-    auto err = co_await tree.vfs().removexattr(of.ino, std::string(name), tree.caller());
-    if (err != Errno::OK && err != Errno::NO_DATA) co_return err;
+  auto err = co_await tree.vfs().removexattr(of.ino, std::string(name), tree.caller());
+  co_return err == Errno::NO_DATA ? Errno::OK : err;
+}
+
+Task<Errno> dropLists(Tree& tree, Attr of) {
+  auto err = co_await replaceAcl(tree, of, kAccessAclName, Acl());
+  if (err != Errno::OK) co_return err;
+  co_return co_await replaceAcl(tree, of, kDefaultAclName, Acl());
+}
+
+Task<Errno> copyAcls(Tree& tree, Attr from, Attr to, uint32_t mode) {
+  // An access ACL also sets the mode, which may have to be narrower than that of `from`.
+  for (auto name : {kDefaultAclName, kAccessAclName}) {
+    Outcome<kj::Array<kj::byte>> bytes = Errno::NO_DATA;
+    if (from.xattrs) bytes = co_await tree.vfs().getxattr(from.ino, std::string(name));
+    if (!bytes.ok() && bytes.err() != Errno::NO_DATA) co_return bytes.err();
+    auto acl = bytes.ok() ? Acl::parse(*bytes) : Acl();
+    if (!acl.ok()) co_return acl.err();
+    if (name == kAccessAclName && !acl->empty()) acl->chmod(mode);
+    auto err = co_await replaceAcl(tree, to, name, kj::mv(*acl));
+    if (err != Errno::OK) co_return err;
   }
   co_return Errno::OK;
+}
+
+Task<Outcome<bool>> changesWhomModeAdmits(Tree& tree, Attr from, Attr to) {
+  // Whether preserve() gives `to` other owners, or removes its access ACL.
+  bool setsOwner = from.uid != to.uid && tree.caller().has(Capability::CHOWN);
+  if (setsOwner || from.gid != to.gid) co_return true;
+  auto present = co_await tree.accessList(to);
+  if (!present.ok()) co_return present.err();
+  if (present->empty()) co_return false;
+  auto wanted = co_await tree.accessList(from);
+  if (!wanted.ok()) co_return wanted.err();
+  co_return wanted->empty();
+}
+
+bool isPrivate(const Attr& inode) {
+  return inode.kind == schema::Kind::SYMLINK || (inode.mode & kGroupAndOthers) == 0;
 }
 
 Task<Outcome<Attr>> giveOwners(Tree& tree, Attr from, Attr to) {
@@ -104,11 +144,25 @@ Task<Errno> copyUserAttributes(Tree& tree, Attr from, Attr to) {
   co_return co_await copyAttributes(tree, from, to, isOfUsers);
 }
 
+Task<Errno> makePrivate(Tree& tree, Attr inode) {
+  if (isPrivate(inode)) co_return Errno::OK;
+  SetAttr set;
+  set.mode = true;
+  set.to.mode = inode.mode & ~kGroupAndOthers;
+  if (inode.kind != schema::Kind::DIRECTORY)
+    set.to.mode &= S_IRWXU;  // a chown may have cleared the rest
+  auto done = co_await tree.vfs().setattr(inode.ino, set, nullptr, tree.caller());
+  co_return done.err();
+}
+
 Task<Errno> preserve(Tree& tree, Attr from, Attr to) {
+  Outcome<bool> mustClose = false;
+  if (!isPrivate(to)) mustClose = co_await changesWhomModeAdmits(tree, from, to);
+  auto err = mustClose.err();
+  if (mustClose.ok() && *mustClose) err = co_await makePrivate(tree, to);
+  if (err != Errno::OK) co_return err;
   auto owned = co_await giveOwners(tree, from, to);
   if (!owned.ok()) co_return owned.err();
-  auto err = co_await dropLists(tree, to);
-  if (err != Errno::OK) co_return err;
   SetAttr set;
   set.to = from;
   set.atime = set.mtime = true;
@@ -116,7 +170,8 @@ Task<Errno> preserve(Tree& tree, Attr from, Attr to) {
   auto mode = co_await preservedMode(tree, from, *owned);
   if (!mode.ok()) co_return mode.err();
   set.to.mode = *mode;
-  if (owned->gid == from.gid) err = co_await copyAttributes(tree, from, to, isList);
+  auto acls = owned->gid == from.gid ? copyAcls(tree, from, to, *mode) : dropLists(tree, to);
+  err = co_await kj::mv(acls);
   if (err != Errno::OK) co_return err;
   auto done = co_await tree.vfs().setattr(to.ino, set, nullptr, tree.caller());
   co_return done.err();

@@ -7,12 +7,20 @@
 
 namespace dfs {
 
+inline constexpr uint32_t kGroupAndOthers =
+    077;  // without these bits, no ACL admits anybody either
+
+Task<Errno> makePrivate(Tree& tree, Attr inode);
+// Removes those bits. It must precede a change of owners or the removal of an ACL, after which they
+// would apply to other users.
+
 Task<Errno> copyUserAttributes(Tree& tree, Attr from, Attr to);
 // The extended attributes user.*, if the user may read `from`.
 
 Task<Errno> preserve(Tree& tree, Attr from, Attr to);
 // As cp -p: owner and group where the user may give them, times, mode and access lists. If the group
-// is another, the mode is narrowed instead (rights.h).
+// is another, the mode is narrowed instead (rights.h). No step admits a user who is admitted neither
+// before nor afterwards, so a failure may leave `to` private.
 
 Task<Errno> mirrorAttributes(Tree& tree, Attr from, Attr to);
 // Makes the extended attributes equal, except for ACLs and those that the user may not change.

@@ -89,7 +89,9 @@ Task<Errno> MoveByCopy::copyNonDirectory(Entry& entry, HeldInode from, Spot to) 
 }
 
 Task<Errno> MoveByCopy::copyDirectory(Entry& entry, HeldInode from, Spot to, std::string path) {
-  auto made = co_await copier_.emptyDirectory(*from, to);
+  auto closed = *from;
+  closed.mode &= ~kGroupAndOthers;
+  auto made = co_await copier_.emptyDirectory(closed, to);
   if (!made.ok()) co_return made.err();
   entry.made = *made;
   auto visit = [this, &entry, &from](const TreeEntry& child, const std::string& inner) {
@@ -176,7 +178,11 @@ Task<Errno> MoveByCopy::settle(Entry& directory, HeldInode parent, std::string p
     }
     descent_.note(inner, err);
   }
-  auto& old = directory.copied;
+  auto now = co_await tree_.refreshed(*source->inode);
+  if (!now.ok()) co_return now.err();
+  auto old = **now;
+  old.atime = directory.copied.atime;
+  old.mtime = directory.copied.mtime;
   auto made = co_await tree_.refreshed(*directory.made);
   if (!made.ok()) co_return made.err();
   observer_.replacesDirectory({path, (*made)->ino, old.ino, old.btime});

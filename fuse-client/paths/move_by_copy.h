@@ -15,6 +15,8 @@
 //      in the version that was copied (X2). What has changed or is new stays, with kFileChanged.
 //   3. The copy has what restoreSnapshot() preserves. A subdirectory with a policy of its own is
 //      renamed into it.
+//   4. Its directories are private until it has the new name. Then they get the permissions that
+//      those of the source have at that time.
 
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/policy_border.h"

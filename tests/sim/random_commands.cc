@@ -17,25 +17,6 @@ uint32_t randomMode(SimRandom& random, bool isDirectory) {
   return random.chance(isDirectory ? 50 : 85) ? mode & ~kSetIdBits : mode;
 }
 
-std::string randomAcl(SimRandom& random) {
-  // In the kernel's format. Half of them say no more than a mode.
-  std::string bytes;
-  auto append = [&bytes](uint32_t value, int size) {
-    for (int i = 0; i < size; ++i) bytes.push_back(static_cast<char>(value >> (8 * i)));
-  };
-  append(2, 4);
-  bool isMinimal = random.chance(50);
-  using Tag = Acl::Tag;
-  for (auto tag : {Tag::USER_OBJ, Tag::USER, Tag::GROUP_OBJ, Tag::GROUP, Tag::MASK, Tag::OTHER}) {
-    bool isNamed = tag == Tag::USER || tag == Tag::GROUP;
-    if (isMinimal && (isNamed || tag == Tag::MASK)) continue;
-    append(static_cast<uint32_t>(tag), 2);
-    append(random.chance(60) ? 7 : static_cast<uint32_t>(random.below(8)), 2);
-    append(isNamed ? randomOwnerId(random) : Acl::kNoId, 4);
-  }
-  return bytes;
-}
-
 void fillRandomCreate(SimRandom& random, const CommandTarget& target, schema::Create::Builder to) {
   using schema::Kind;
   constexpr std::array kKinds{Kind::FILE,      Kind::FILE,    Kind::FILE, Kind::DIRECTORY,
@@ -83,6 +64,24 @@ void fillRandomSetxattr(SimRandom& random, const CommandTarget& target,
 }
 
 }  // namespace
+
+std::string randomAcl(SimRandom& random) {
+  std::string bytes;
+  auto append = [&bytes](uint32_t value, int size) {
+    for (int i = 0; i < size; ++i) bytes.push_back(static_cast<char>(value >> (8 * i)));
+  };
+  append(2, 4);
+  bool isMinimal = random.chance(50);
+  using Tag = Acl::Tag;
+  for (auto tag : {Tag::USER_OBJ, Tag::USER, Tag::GROUP_OBJ, Tag::GROUP, Tag::MASK, Tag::OTHER}) {
+    bool isNamed = tag == Tag::USER || tag == Tag::GROUP;
+    if (isMinimal && (isNamed || tag == Tag::MASK)) continue;
+    append(static_cast<uint32_t>(tag), 2);
+    append(random.chance(60) ? 7 : static_cast<uint32_t>(random.below(8)), 2);
+    append(isNamed ? randomOwnerId(random) : Acl::kNoId, 4);
+  }
+  return bytes;
+}
 
 uint32_t randomOwnerId(SimRandom& random) {
   return static_cast<uint32_t>(random.below(3));

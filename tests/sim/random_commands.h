@@ -21,6 +21,8 @@ struct CommandTarget {
 
 uint32_t randomOwnerId(SimRandom& random);       // of a user or group: root, or one of two others
 std::string randomEntryName(SimRandom& random);  // "a" to "e"
+std::string randomAcl(SimRandom& random);
+// In the kernel's format. Half of them say no more than a mode.
 
 // With random groups. Root has all capabilities, and others rarely.
 void fillRandomCredentials(SimRandom& random, uint32_t uid, schema::Credentials::Builder to);

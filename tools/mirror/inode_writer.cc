@@ -1,5 +1,7 @@
 #include "tools/mirror/inode_writer.h"
 
+#include "common/posix/xattr.h"
+#include "fuse-client/paths/likeness.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 #include <fcntl.h>
@@ -93,7 +95,12 @@ Task<Errno> InodeWriter::setXattrs(XattrMap wanted) {
       wanted.erase(found);
       continue;
     }
-    auto err = co_await vfs.removexattr(inode_->ino, one.first, Caller());
+    auto err = Errno::OK;
+    if (one.first == kAccessAclName) {
+      if (found != wanted.end()) continue;  // replaced in one step
+      err = co_await makePrivate(directory_.tree(), *inode_);
+    }
+    if (err == Errno::OK) err = co_await vfs.removexattr(inode_->ino, one.first, Caller());
     if (err != Errno::OK) co_return err;
   }
   for (auto& one : wanted) {
@@ -110,6 +117,8 @@ Task<Errno> InodeWriter::setOwner(Attr wanted) {
   owner.uid = std::exchange(uid_, wanted.uid) != wanted.uid;
   owner.gid = std::exchange(gid_, wanted.gid) != wanted.gid;
   if (!owner.uid && !owner.gid) co_return Errno::OK;
+  auto err = co_await makePrivate(directory_.tree(), *inode_);
+  if (err != Errno::OK) co_return err;
   co_return co_await set(owner);
 }
 

@@ -208,7 +208,8 @@ Put::Rights Put::rightsOf(const std::string& local, const struct stat& info, con
   auto mode = S_ISDIR(info.st_mode)  // whose set-id bits give nobody anything
                   ? modeOfCopy(source, acl, source.uid, source.gid)
                   : modeOfCopy(source, acl, caller.uid, group);
-  return {permissionsOfCopy(source, acl, group), mode};
+  // With -p, an ACL that it inherits must admit nobody before it is replaced.
+  return {options_.preserve ? source.mode & S_IRWXU : permissionsOfCopy(source, acl, group), mode};
 }
 
 Task<void> Put::setLike(InodeId ino, std::string path, struct stat info, uint32_t mode) {

@@ -49,6 +49,15 @@ setfacl --set u::rwx,u:1503:rwx,g::-,m::-,o::- "$M1/in/closed"
 "$DFS" put -rp closed "$C/in/closed"
 ends_with 2 denied user 1503 ls "$M1/in/closed"
 
+say "an unfinished file is closed to the users of a default ACL"
+install -d -m 755 "$M1/in/tight"
+setfacl -dm u:1700:rwx "$M1/in/tight"
+"$DFS" quota set "$M1/in/tight" 1M > /dev/null
+head -c 8M /dev/urandom > secret
+chmod 640 secret
+ends_with 1 '[Qq]uota' "$DFS" put -p --resume secret "$C/in/tight/secret"
+ends_with 1 denied user 1700 head -c 1 "$M1"/in/tight/.secret.*.dfs-part
+
 say "a user"
 user 1501 cp -a old copied
 as_uid 1501 "$ROOT/dfs" put -rp copied "$C/in/own"

@@ -1,0 +1,174 @@
+// Owner, ACL and mode are set by separate commands. Copies, moves, rollbacks and mirror updates must
+// not admit anybody in between. Each test draws random permissions, and watches the name server's tree.
+
+#include "common/posix/xattr.h"
+#include "fuse-client/paths/move_by_copy.h"
+#include "fuse-client/paths/snapshot_restore.h"
+#include "tests/sim/mirror_history.h"
+#include "tests/sim/random_commands.h"
+#include "tests/sim/seeds.h"
+#include "tests/sim/tree_listing.h"
+
+namespace dfs {
+namespace {
+
+bool grantsAccess(const ListedInode& inode, uint32_t uid, uint32_t groupBits, uint32_t want) {
+  auto found = inode.xattrs.find(std::string(kAccessAclName));
+  auto acl = found == inode.xattrs.end() ? Acl() : *Acl::parse(dataOf(found->second));
+  auto isMember = [groupBits](uint32_t gid) { return (groupBits >> gid & 1) != 0; };
+  auto& attr = inode.attr;
+  return uid == attr.uid || permits({attr.mode, attr.uid, attr.gid}, acl, uid, isMember, want);
+}
+
+class ExposureWatch {
+  // While it lives, no inode may grant what it grants neither before nor afterwards.
+ public:
+  explicit ExposureWatch(History& history) : c_(history) {
+    for (auto& [path, inode] : listTree(queries())) before_[inode.attr.ino] = inode;
+  }
+  ~ExposureWatch() noexcept(false) {
+    for (auto& [path, after] : listTree(queries())) {
+      for (auto& [text, between] : seen_[after.attr.ino])
+        EXPECT_FALSE(exposes(between, after)) << path << " was " << text << ", is " << after.text();
+    }
+  }
+
+ private:
+  Queries& queries() { return c_.member(0)->queries(); }
+
+  Task<void> sample() {
+    for (uint64_t applied = 0;;) {
+      co_await c_.world.time.timer.afterDelay(200 * kj::MICROSECONDS);
+      auto index = queries().store().applied().index;
+      if (std::exchange(applied, index) == index) continue;
+      for (auto& [path, inode] : listTree(queries())) seen_[inode.attr.ino][inode.text()] = inode;
+    }
+  }
+
+  bool exposes(const ListedInode& between, const ListedInode& after) const {
+    auto found = before_.find(after.attr.ino);
+    const auto& before = found == before_.end() ? after : found->second;
+    for (uint32_t uid : {1, 2, 3}) {
+      for (uint32_t groups = 0; groups < 8; ++groups) {
+        for (uint32_t want : {1, 2, 4}) {
+          auto grants = [&](auto& inode) { return grantsAccess(inode, uid, groups, want); };
+          if (grants(between) && !grants(before) && !grants(after)) return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  History& c_;
+  std::map<InodeId, ListedInode> before_;
+  std::map<InodeId, std::map<std::string, ListedInode>> seen_;
+  kj::Promise<void> sampling_ = sample();
+};
+
+struct GuardedTree {
+  // "source", with two directories, a file and a FIFO in it.
+  GuardedTree(TreeUser& root, uint64_t seed) : user(root), random(seed) {
+    user.mkdir("source/a/b");
+    KJ_REQUIRE(user.write("source/a/file", 0, "secret") == Errno::OK);
+    auto parent = user.find("source/a");
+    KJ_REQUIRE(c.get(user.vfs.mknod(parent->ino, "fifo", schema::Kind::FIFO, 0600, 0, {})).ok());
+    drawAll();
+  }
+
+  void draw(const std::string& path) {
+    auto inode = user.find(path);
+    SetAttr set{.mode = true, .uid = random.chance(40), .gid = random.chance(40)};
+    set.to.mode = 0700 | static_cast<uint32_t>(random.below(0100));
+    set.to.uid = randomOwnerId(random);
+    set.to.gid = randomOwnerId(random);
+    KJ_REQUIRE(c.get(user.vfs.setattr(inode->ino, set, nullptr, {})).ok());
+    for (auto name : {kAccessAclName, kDefaultAclName}) {
+      if (random.chance(25) || (name == kDefaultAclName && !inode.isDirectory())) continue;
+      auto acl = kj::heapArray(dataOf(randomAcl(random)));
+      KJ_REQUIRE(c.get(user.vfs.setxattr(inode->ino, std::string(name), kj::mv(acl),
+                                         Vfs::Replace::EITHER, {})) == Errno::OK);
+    }
+  }
+  void drawAll() {
+    for (std::string path : {"", "/a", "/a/b", "/a/file", "/a/fifo"}) draw("source" + path);
+    KJ_REQUIRE(c.done(60'000, user.vfs.syncAll()));
+  }
+
+  Spot spot(const char* path) { return *user.end(user.tree.locate(path, LastLink::KEEP)); }
+  TreeListing permissions(const char* path) {
+    auto top = user.find(path);
+    auto listing = listTree(c.member(0)->queries(), top->ino);
+    for (auto& [name, inode] : listing) inode.attr.mtimeSet = false;
+    return listing;
+  }
+
+  TreeUser& user;
+  History& c = user.c;
+  SimRandom random;
+  TreeObserver nobody;
+};
+
+void forEachGuardedTree(const std::function<void(GuardedTree&)>& test) {
+  quietLog();
+  for (uint64_t seed = 1; seed <= fromEnvironment("DFS_SIM_SEEDS", 20); ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    History c({.stores = 1, .clients = 1, .replicas = 1});
+    TreeUser user(c, 0);
+    GuardedTree tree(user, seed);
+    user.mkdir("target");
+    tree.draw("target");
+    test(tree);
+  }
+}
+
+TEST(ExposureHistories, APreservingCopy) {
+  forEachGuardedTree([](GuardedTree& t) {
+    ExposureWatch watch(t.c);
+    auto copying = copyTree(t.user.tree, t.user.find("source"), t.spot("target/new"),
+                            {.preserve = true}, t.nobody);
+    ASSERT_EQ(t.user.end(kj::mv(copying)), Errno::OK);
+    EXPECT_EQ(firstDifference(t.permissions("target/new"), t.permissions("source")), "");
+  });
+}
+
+TEST(ExposureHistories, AMoveByCopyWhoseDirectoriesGetOtherPermissionsMeanwhile) {
+  forEachGuardedTree([](GuardedTree& t) {
+    ExposureWatch watch(t.c);
+    MoveByCopy move(t.user.tree, t.spot("source"), t.spot("target/new"), t.nobody);
+    ASSERT_EQ(t.user.end(move.copy()), Errno::OK);
+    for (const auto* path : {"source", "source/a/b"}) t.draw(path);
+    auto expected = t.permissions("source");
+    ASSERT_EQ(t.user.end(move.finish(false)), Errno::OK);
+    EXPECT_EQ(firstDifference(t.permissions("target/new"), expected), "");
+  });
+}
+
+TEST(ExposureHistories, ARollbackAndAClone) {
+  forEachGuardedTree([](GuardedTree& t) {
+    auto expected = t.permissions("source");
+    auto snapshot = t.user.snapshot("source", "s");
+    auto from = *t.c.get(hold(t.user.host, t.user.vfs.snapshots().enter(snapshot)));
+    t.drawAll();
+    for (const auto* path : {"source", "target/new"}) {
+      ExposureWatch watch(t.c);
+      ASSERT_EQ(t.user.end(restoreSnapshot(t.user.tree, from, t.spot(path), t.nobody)), Errno::OK);
+      EXPECT_EQ(firstDifference(t.permissions(path), expected), "");
+    }
+  });
+}
+
+TEST(ExposureHistories, MirrorUpdates) {
+  quietLog();
+  MirrorHistory c;
+  GuardedTree t(*c.user, 1);
+  for (uint64_t round = 1; round <= fromEnvironment("DFS_SIM_SEEDS", 20); ++round) {
+    SCOPED_TRACE("round " + std::to_string(round));
+    t.drawAll();
+    ExposureWatch watch(c);
+    ASSERT_EQ(c.sync(), "");
+    EXPECT_EQ(firstDifference(t.permissions("copy"), t.permissions("source")), "");
+  }
+}
+
+}  // namespace
+}  // namespace dfs
