@@ -678,7 +678,8 @@ its owner, mode, ACL and attributes; its other hard links keep the old contents.
 	Copy directories recursively, up to 512 levels deep. Symbolic links are copied as links.
 
 *-p*, *--preserve*
-	Preserve times, modes, ACLs, user attributes and hard links, and owner and group where permitted.
+	Preserve times, modes, ACLs, user attributes and hard links, and owner and group where permitted. A directory gets these once it is
+	filled. Below a default ACL it is private until then, and stays so if the copy is interrupted; the same holds for restores.
 
 *-a*, *--archive*
 	Same as both options above.
@@ -874,7 +875,8 @@ A storage policy sets the replica count and the class of disks for a directory t
 	of the leader's last scan.
 
 *dfs policy ls* [_DIR_...]
-	Lists the policies at and below the directory, on directories that you can reach.
+	Lists the policies at and below the directory, on directories that you can reach. Those that the stores can no longer meet are
+	explained on stderr.
 
 *dfs policy rm* _DIR_... [*-y*]
 	Removes the directory's own policy, and asks as *set* does. The exit code is 4 if it has none.
@@ -894,8 +896,8 @@ A storage policy sets the replica count and the class of disks for a directory t
 	A walk of the tree that has begun is finished first. A restricted machine sees only misplaced files, and waits while they get fewer.
 
 *--json*
-	Print JSON, and never ask. *set*, *rm*, *show*, *ls*: path, replicas (0: the cluster's count), class. All but *ls*: effectiveReplicas,
-	bytes, bytesFree, diskFailures, hostFailures, obstacle. *set*, *rm*: unconvertedBytesMax. *show*, *ls*: misplacedBytes,
+	Print JSON, and never ask. *set*, *rm*, *show*, *ls*: path, replicas (0: the cluster's count), class, obstacle. All but *ls*:
+	effectiveReplicas, bytes, bytesFree, diskFailures, hostFailures. *set*, *rm*: unconvertedBytesMax. *show*, *ls*: misplacedBytes,
 	underReplicatedBytes, scanned (false: these may be too low). *show*: default, own, source.
 	*apply*, *wait*: path, and of the misplaced data files, bytes and underReplicatedBytes. *apply*: convertedFiles, convertedBytes,
 	skipped, skippedPaths (the first 1,000). *wait*: met, incompleteChains, applyRunning.

@@ -117,7 +117,7 @@ void addSnapshot(Tool& tool) {
 
   addVerb(tool,
           tool.app.add_subcommand("settings",
-                                  "Print quotas, schedules and retention rules as a script"),
+                                  "Print quotas, policies, schedules and retention as a script"),
           exportSettings, Effect::READS, "dfs settings /mnt/dfs/home > settings.sh")
       .oneDirectory();
 }

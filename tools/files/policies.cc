@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <map>
 
 namespace dfs {
 namespace {
@@ -219,18 +220,28 @@ Task<void> listPolicies(Job& job, const FileOptions& options, Operand operand) {
     co_return job.progress().say(operand.given + ": no policies at or below it");
   std::ranges::sort(*all, {}, &DirectoryPolicy::path);
   std::string text;
+  std::vector<kj::String> unmet;
   std::vector<Cells> rows = {{"REPLICAS", "CLASS", "MISPLACED", "DIRECTORY"}};
+  std::map<StoragePolicy, std::string> obstacles;
   for (auto& one : *all) {
+    if (!obstacles.contains(one.policy)) {
+      auto plan = co_await planPolicy(job, directory->ino, one.policy, operand);
+      obstacles[one.policy] = plan.after.obstacle;
+    }
+    auto& obstacle = obstacles[one.policy];
     auto path = operand.below(one.path.empty() ? "" : "/" + one.path).given;
     if (options.json) {
-      text += job.records().next(withScanResult(policyRecord(path, one.policy), one));
+      auto record = policyRecord(path, one.policy).text("obstacle", obstacle);
+      text += job.records().next(withScanResult(record, one));
     } else {
+      if (!obstacle.empty()) unmet.push_back(kj::str(path, ": not met: ", obstacle));
       rows.push_back({one.policy.replicas == 0 ? "default" : std::to_string(one.policy.replicas),
                       className(one.policy.storageClass), misplacedText(one), path});
     }
   }
   if (!options.json) text = job.paragraph() + tableText(kj::mv(rows));
   co_await job.print(text);
+  for (auto& line : unmet) job.progress().say(line.cStr());
 }
 
 }  // namespace dfs

@@ -51,6 +51,7 @@ class PolicyWait {
  private:
   Task<void> walk(HeldInode top);
   Task<void> lookAtCluster();
+  Task<void> remind(InodeId top);
   void giveUpIfFutile();
   std::string reason() const;
   uint64_t nowMs() const { return job_.remote().env().clock.bootMs(); }
@@ -98,6 +99,15 @@ std::string PolicyWait::reason() const {
   return "the repair of " + counted(chains_, "chain", "chains") + "; see `dfs status`";
 }
 
+Task<void> PolicyWait::remind(InodeId top) {
+  job_.progress().say(operand_.given + ": waiting for " + reason());
+  for (auto policy : survey_->inUse) {
+    auto plan = co_await job_.remote().answered(job_.tree().vfs().policies().plan(top, policy));
+    if (plan.ok() && !plan->after.obstacle.empty())
+      job_.progress().say(operand_.given + ": not met: " + plan->after.obstacle);
+  }
+}
+
 void PolicyWait::giveUpIfFutile() {
   // The walk must have begun after the last `apply` ended.
   auto quietSinceMs = std::max(applySeenMs_, progressMs_);
@@ -122,7 +132,7 @@ Task<void> PolicyWait::run(HeldInode top) {
     if (survey_->files == 0 && chains_ == 0) co_return;
     giveUpIfFutile();
     if (nowMs() >= remindMs) {
-      job_.progress().say(operand_.given + ": waiting for " + reason());
+      co_await remind(top->ino);
       remindMs = nowMs() + std::max(kRemindMs, (nowMs() - beganMs_) / 4);
     }
     auto pauseMs = std::clamp((nowMs() - beganMs_) / 20, kWaitPauseMs, kRemindMs);

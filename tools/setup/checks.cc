@@ -156,6 +156,18 @@ std::vector<std::string> sharedDiskWarnings(const Machine& machine) {
   return warnings;
 }
 
+std::vector<std::string> missingParentWarnings(const Machine& machine) {
+  std::vector<std::string> warnings;
+  for (auto& store : machine.stores) {
+    auto parent = std::filesystem::path(mountPath(store.data())).parent_path();
+    if (!store.isRequested || std::filesystem::exists(parent)) continue;
+    warnings.push_back(parent.string() + " does not exist, so the store goes on the disk of " +
+                       existingPartOf(parent).string() +
+                       ". If that is a mistake, run `dfs node drain " + store.name() + " --yes`");
+  }
+  return warnings;
+}
+
 void checkMountable(const std::string& mountPoint) {
   kj::AutoCloseFd fuse(open("/dev/fuse", O_RDWR | O_CLOEXEC));
   if (fuse.get() < 0) {

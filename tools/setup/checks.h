@@ -17,6 +17,9 @@ void checkNewData(const Daemon& daemon);
 std::vector<std::string> sharedDiskWarnings(const Machine& machine);
 // One for each new store that shares its file system with another store.
 
+std::vector<std::string> missingParentWarnings(const Machine& machine);
+// One for each requested store that would be created along with the directory above it.
+
 void checkMountable(const std::string& mountPoint);
 // There is FUSE, and the directory is missing or empty, or DFS is mounted there.
 

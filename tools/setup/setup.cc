@@ -123,7 +123,10 @@ class Setup {
 
   void warnOfDisks() const {
     for (auto& warning : sharedDiskWarnings(machine_)) printStep("warning: " + warning);
-    if (request_.onlyStores) return;
+    if (request_.onlyStores) {
+      for (auto& warning : missingParentWarnings(machine_)) printStep("warning: " + warning);
+      return;
+    }
     for (auto& store : machine_.otherStores) {
       printStep("warning: " + store.title() + " is not started, because " + store.data() +
                 " holds no store. Mount its disk and repeat the command; if the disk is lost, run "

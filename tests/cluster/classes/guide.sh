@@ -50,3 +50,14 @@ until_true 30 lists_losses || fail "$(guide host1 '^dfs lost ls' 2>&1)"
 guide host1 '^dfs lost rm' > /dev/null
 settles host1
 on host2 "cd /mnt/dfs; cat small kept scratch/* > /dev/null && cmp large db/old && cmp large db/new"
+
+say "too few SSDs for the database"
+on host1 "dfs node class host3 hdd" > /dev/null
+ends_with 0 '^/mnt/dfs/db: not met: .*needs 3 ssd stores' guide host1 '^dfs policy ls'
+equal "$(on host1 "dfs policy ls /mnt/dfs --json" | jq -r '.entries[] | select(.obstacle != "") | .path')" /mnt/dfs/db
+ends_with 7 'not met: .*needs 3 ssd stores' on host1 "dfs policy wait /mnt/dfs/db --timeout 3s"
+on host3 "cp /mnt/dfs/large /mnt/dfs/db/later"
+lies db/later "hdd ssd 3"
+
+say "a mistyped disk"
+ends_with 0 '/srv/hhd2 does not exist, .*dfs node drain host1-c' on host1 "dfs node add /srv/hhd2/dfs"
