@@ -1,5 +1,6 @@
 #include "fuse-client/paths/copier.h"
 
+#include "common/posix/xattr.h"
 #include "fuse-client/paths/likeness.h"
 #include "fuse-client/paths/restore_target.h"
 #include "fuse-client/paths/rights.h"
@@ -10,6 +11,22 @@
 #include <sys/stat.h>
 
 namespace dfs {
+namespace {
+
+struct AccessThenAndNow {
+  DirectoryAccess then, now;
+};
+
+Task<Outcome<AccessThenAndNow>> accessThenAndNow(Tree& tree, Attr old, Attr today) {
+  auto then = co_await tree.accessList(old);
+  if (!then.ok()) co_return then.err();
+  auto now = co_await tree.accessList(today);
+  if (!now.ok()) co_return now.err();
+  co_return AccessThenAndNow{{{old.mode, old.uid, old.gid}, kj::mv(*then)},
+                             {{today.mode, today.uid, today.gid}, kj::mv(*now)}};
+}
+
+}  // namespace
 
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today) {
   return vfs.past().origin(inSnapshot.ino) == today.ino && inSnapshot.ctime == today.ctime &&
@@ -35,10 +52,19 @@ IfTaken Copier::ifTaken(const Attr& from, const Spot& to) const {
   return isAnothers ? IfTaken::DISPLACE : IfTaken::UPDATE;
 }
 
-bool wouldExpose(const Caller& caller, const Attr& old, const Attr& today) {
+Task<Errno> checkExposure(Tree& tree, Attr old, Attr today) {
   bool wasPublic = (old.mode & 05) == 05;
-  bool isAnothers = today.uid != old.uid && today.uid != caller.uid;
-  return !wasPublic && (isAnothers || (today.mode & ~old.mode & 055) != 0);
+  bool isAnothers = today.uid != old.uid && today.uid != tree.caller().uid;
+  if (!wasPublic && isAnothers) co_return Errno::PERM;
+  auto access = co_await accessThenAndNow(tree, old, today);
+  if (!access.ok()) co_return access.err();
+  co_return admitsMore(access->now, access->then) ? Errno::PERM : Errno::OK;
+}
+
+Task<Outcome<uint32_t>> modeAddedBy(Tree& tree, Attr old, Attr today) {
+  auto access = co_await accessThenAndNow(tree, old, today);
+  if (!access.ok()) co_return access.err();
+  co_return bitsBeyond(access->then, access->now);
 }
 
 Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
@@ -60,8 +86,10 @@ Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
     bool merges = from.isDirectory() && to.inode->isDirectory();
     if (!merges && options_.ifTaken == IfTaken::REFUSE) co_return Errno::EXIST;
     if (!merges && from.isDirectory()) co_return Errno::NOT_DIR;
-    if (merges && options_.restores && !same && wouldExpose(tree_.caller(), *from, **to.inode))
-      co_return Errno::PERM;
+    if (merges && options_.restores && !same) {
+      auto err = co_await checkExposure(tree_, *from, **to.inode);
+      if (err != Errno::OK) co_return err;
+    }
     if (merges && options_.restores && isAnotherUsersDirectory(tree_, *from, **to.inode))
       co_return kRedirected;
   }
@@ -82,8 +110,12 @@ Task<Errno> Copier::into(HeldInode target, TreeEntry entry, std::string path) {
 Task<Outcome<uint32_t>> Copier::permissions(Attr from, Attr parent) {
   // Until settle(), an inherited ACL must admit nobody. Where there is none, the directories of an
   // interrupted copy stay accessible.
-  if (options_.preserve && (parent.xattrs || from.kind != schema::Kind::DIRECTORY))
-    co_return from.mode& S_IRWXU;
+  uint32_t ownerOnly = from.mode & S_IRWXU;
+  if (options_.preserve && from.kind != schema::Kind::DIRECTORY) co_return ownerOnly;
+  if (options_.preserve && parent.xattrs) {
+    auto inherited = co_await vfs_.getxattr(parent.ino, std::string(kDefaultAclName));
+    if (inherited.err() != Errno::NO_DATA) co_return ownerOnly;
+  }
   auto acl = co_await tree_.accessList(from);
   if (!acl.ok()) co_return acl.err();
   auto group = (parent.mode & S_ISGID) != 0 ? parent.gid : tree_.caller().gid;

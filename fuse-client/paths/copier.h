@@ -15,8 +15,10 @@ namespace dfs {
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today);
 // The same inode, with the same contents and attributes.
 
-bool wouldExpose(const Caller& caller, const Attr& old, const Attr& today);
-// What was in a deleted directory, if it came back into the one that has its path today.
+Task<Errno> checkExposure(Tree& tree, Attr old, Attr today);
+// PERM: what was in a directory would be exposed if it came back into the one that has its path today.
+Task<Outcome<uint32_t>> modeAddedBy(Tree& tree, Attr old, Attr today);
+// The bits of the old mode that would expose what is in the directory today.
 
 class Copier {
  public:

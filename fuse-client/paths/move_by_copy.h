@@ -16,7 +16,7 @@
 //   3. The copy has what restoreSnapshot() preserves. A subdirectory with a policy of its own is
 //      renamed into it.
 //   4. Its directories are private until it has the new name. Then they get the permissions that
-//      those of the source have at that time.
+//      those of the source have at that time. One whose source is gone stays private.
 
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/policy_border.h"

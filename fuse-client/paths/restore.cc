@@ -55,6 +55,7 @@ class Restorer {
   Task<Outcome<HeldInode>> formerDirectory(std::string source);
   Task<Outcome<HeldInode>> revive(std::string source, Spot spot, std::string path);
   Task<Errno> mayEnter(std::string source, Attr today);
+  Task<Errno> checkMerge(PastEntry old, Attr into);  // as checkExposure()
   bool isTaken(const Spot& spot) const {
     return spot.inode && !tree_.vfs().past().isPlaceholder((*spot.inode)->ino);
   }
@@ -87,10 +88,21 @@ Task<Outcome<HeldInode>> Restorer::formerDirectory(std::string source) {
   auto last = std::find_if(versions->begin(), versions->end(),
                            [](auto& one) { return one.attr.kind == schema::Kind::DIRECTORY; });
   if (last == versions->end()) co_return Errno::NOT_DIR;
-  for (auto one = last; one != versions->end(); ++one) {
-    if (heldSome(*one) && wouldExpose(tree_.caller(), one->attr, last->attr)) last = one;
+  auto chosen = co_await hold(tree_.host(), tree_.vfs().past().reach(*last));
+  for (auto one = last + 1; chosen.ok() && one != versions->end(); ++one) {
+    auto err = co_await checkMerge(*one, **chosen);
+    if (err == Errno::OK) continue;
+    if (err != Errno::PERM) co_return err;
+    chosen = co_await hold(tree_.host(), tree_.vfs().past().reach(*one));
   }
-  co_return co_await hold(tree_.host(), tree_.vfs().past().reach(*last));
+  co_return kj::mv(chosen);
+}
+
+Task<Errno> Restorer::checkMerge(PastEntry old, Attr into) {
+  if (!heldSome(old)) co_return Errno::OK;
+  auto reached = co_await hold(tree_.host(), tree_.vfs().past().reach(old));
+  if (!reached.ok()) co_return reached.err();
+  co_return co_await checkExposure(tree_, **reached, into);
 }
 
 Task<Outcome<HeldInode>> Restorer::revive(std::string source, Spot spot, std::string path) {
@@ -117,7 +129,8 @@ Task<Errno> Restorer::mayEnter(std::string source, Attr today) {
   if (versions.err() == Errno::IS_DIR || versions.err() == Errno::NO_ENT) co_return Errno::OK;
   if (!versions.ok()) co_return versions.err();
   for (auto& one : *versions) {
-    if (heldSome(one) && wouldExpose(tree_.caller(), one.attr, today)) co_return Errno::PERM;
+    auto err = co_await checkMerge(one, today);
+    if (err != Errno::OK) co_return err;
   }
   co_return Errno::OK;
 }

@@ -24,4 +24,15 @@ uint32_t modeOfSuccessor(const Guarded& old, std::optional<uint32_t> wanted, uin
 // Of a file that was made as `uid` and `gid` and now takes the place, owner and group of `old`: the
 // old mode without set-id bits, as after a write; or `wanted` (-p), less those of an id that changes.
 
+struct DirectoryAccess {
+  Guarded inode;  // its mode overrides the ACL's mask and its entry for others
+  Acl acl;
+};
+bool admitsMore(const DirectoryAccess& one, const DirectoryAccess& than);
+// Whether somebody who owns neither may list or enter the first, but not the second. It does not
+// know who is in which group, so in doubt it is true.
+
+uint32_t bitsBeyond(const DirectoryAccess& wanted, const DirectoryAccess& present);
+// The mode bits to withhold from `wanted`, so that it admits only those whom both admit.
+
 }  // namespace dfs

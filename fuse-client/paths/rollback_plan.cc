@@ -236,13 +236,18 @@ Task<Errno> RollbackPlanner::compareDirectory(RollbackStep& into, Parent parent,
   bool timeDiffers = false;
   if (today) {
     auto& now = **today;
-    if (!owns(now) && wouldExpose(tree_.caller(), *from, now)) co_return Errno::PERM;
+    auto refusal = Errno::OK;
+    if (!owns(now)) refusal = co_await checkExposure(tree_, *from, now);
+    if (refusal != Errno::OK) co_return refusal;
     Outcome<bool> same = !owns(now) || isUnchangedSince(vfs_, *from, now);
     if (!*same) same = co_await hasAttributesOf(tree_, *from, now);
     if (!same.ok()) co_return same.err();
     step.present = now.ino;
     step.restores = !*same;
-    step.addedMode = from->mode & ~now.mode & (S_IRWXG | S_IRWXO);
+    Outcome<uint32_t> added = from->mode & ~now.mode & kGroupAndOthers;
+    if (step.restores) added = co_await modeAddedBy(tree_, *from, now);
+    if (!added.ok()) co_return added.err();
+    step.addedMode = *added;
     timeDiffers = owns(now) && now.mtime != from->mtime;
     self = co_await asParent(*today, parent);
     entries = co_await list(*today);

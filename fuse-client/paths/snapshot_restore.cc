@@ -238,11 +238,11 @@ Task<Errno> SnapshotRestorer::inDirectory(RollbackStep& step, HeldInode from, He
     Successor successor{path, to->ino, step.group.origin, step.created};
     co_await observer_.beforeFilling(successor);
   }
-  if (phase_ == Phase::FILL && (step.restores || step.addedMode != 0) &&
-      wouldExpose(tree_.caller(), *from, *to)) {
+  if (phase_ == Phase::FILL && (step.restores || step.addedMode != 0)) {
     auto closed = *from;
     closed.mode = (closed.mode | S_IRWXU) & ~step.addedMode;
-    auto err = co_await preserve(tree_, closed, *to);
+    auto err = co_await checkExposure(tree_, *from, *to);
+    if (err == Errno::PERM) err = co_await preserve(tree_, closed, *to);
     if (err != Errno::OK) co_return err;
   }
   if (phase_ == Phase::PRUNE) {

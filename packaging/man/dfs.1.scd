@@ -679,7 +679,8 @@ its owner, mode, ACL and attributes; its other hard links keep the old contents.
 
 *-p*, *--preserve*
 	Preserve times, modes, ACLs, user attributes and hard links, and owner and group where permitted. A directory gets these once it is
-	filled. Below a default ACL it is private until then, and stays so if the copy is interrupted; the same holds for restores.
+	filled. Below a default ACL it is private until then, and stays so if the copy is interrupted or runs out of space: remove it before you
+	repeat the command. The same holds for *dfs restore*.
 
 *-a*, *--archive*
 	Same as both options above.
@@ -706,6 +707,8 @@ Renames each source, or moves it into a directory, atomically.
 Between different storage policies it copies instead, as *dfs cp -rp* does, and then removes the source. The copy gets its name only when
 it is complete; if it fails, nothing is moved. Files that change meanwhile stay at the source, and the exit code is 3. As with *mv*(1),
 a program that has a file open goes on writing to the removed one. A directory with a policy of its own is always renamed.
+The copy's directories are private until they get their owners and permissions, just after it has its name. If you interrupt that step, or
+one of the source has been removed or renamed meanwhile, set these yourself.
 
 *-n*, *--no-clobber*; *-T*, *--no-target-directory*; *-q*, *--quiet*; *-v*, *--verbose*
 	As with *dfs cp*.

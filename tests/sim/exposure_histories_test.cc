@@ -2,6 +2,8 @@
 // not admit anybody in between. Each test draws random permissions, and watches the name server's tree.
 
 #include "common/posix/xattr.h"
+#include "fuse-client/paths/history.h"
+#include "fuse-client/paths/likeness.h"
 #include "fuse-client/paths/move_by_copy.h"
 #include "fuse-client/paths/snapshot_restore.h"
 #include "tests/sim/mirror_history.h"
@@ -20,6 +22,19 @@ bool grantsAccess(const ListedInode& inode, uint32_t uid, uint32_t groupBits, ui
   return uid == attr.uid || permits({attr.mode, attr.uid, attr.gid}, acl, uid, isMember, want);
 }
 
+bool grantsBeyond(const ListedInode& inode, const std::vector<ListedInode>& limits,
+                  const std::vector<uint32_t>& wants) {
+  for (uint32_t uid : {1, 2, 3}) {
+    for (uint32_t groups = 0; groups < 8; ++groups) {
+      for (auto want : wants) {
+        auto grants = [&](auto& one) { return grantsAccess(one, uid, groups, want); };
+        if (grants(inode) && std::ranges::none_of(limits, grants)) return true;
+      }
+    }
+  }
+  return false;
+}
+
 class ExposureWatch {
   // While it lives, no inode may grant what it grants neither before nor afterwards.
  public:
@@ -33,6 +48,9 @@ class ExposureWatch {
     }
   }
 
+  void guard(const std::string& path, const ListedInode& directory) { guarded_[path] = directory; }
+  // While that path exists, its directory may be listed or entered only by those whom this admits.
+
  private:
   Queries& queries() { return c_.member(0)->queries(); }
 
@@ -41,25 +59,24 @@ class ExposureWatch {
       co_await c_.world.time.timer.afterDelay(200 * kj::MICROSECONDS);
       auto index = queries().store().applied().index;
       if (std::exchange(applied, index) == index) continue;
-      for (auto& [path, inode] : listTree(queries())) seen_[inode.attr.ino][inode.text()] = inode;
+      auto tree = listTree(queries());
+      for (auto& [path, inode] : tree) seen_[inode.attr.ino][inode.text()] = inode;
+      for (auto& [path, limit] : guarded_) {
+        if (!tree.contains(path)) continue;
+        auto& parent = tree.at(path.substr(0, path.rfind('/')));
+        EXPECT_FALSE(grantsBeyond(parent, {limit}, {1, 4})) << path << " lay in " << parent.text();
+      }
     }
   }
 
   bool exposes(const ListedInode& between, const ListedInode& after) const {
     auto found = before_.find(after.attr.ino);
     const auto& before = found == before_.end() ? after : found->second;
-    for (uint32_t uid : {1, 2, 3}) {
-      for (uint32_t groups = 0; groups < 8; ++groups) {
-        for (uint32_t want : {1, 2, 4}) {
-          auto grants = [&](auto& inode) { return grantsAccess(inode, uid, groups, want); };
-          if (grants(between) && !grants(before) && !grants(after)) return true;
-        }
-      }
-    }
-    return false;
+    return grantsBeyond(between, {before, after}, {1, 2, 4});
   }
 
   History& c_;
+  TreeListing guarded_;
   std::map<InodeId, ListedInode> before_;
   std::map<InodeId, std::map<std::string, ListedInode>> seen_;
   kj::Promise<void> sampling_ = sample();
@@ -92,6 +109,12 @@ struct GuardedTree {
   void drawAll() {
     for (std::string path : {"", "/a", "/a/b", "/a/file", "/a/fifo"}) draw("source" + path);
     KJ_REQUIRE(c.done(60'000, user.vfs.syncAll()));
+  }
+
+  ListedInode drawForRoot(const char* path) {
+    draw(path);
+    KJ_REQUIRE(c.get(user.vfs.setattr(user.find(path)->ino, {.uid = true}, nullptr, {})).ok());
+    return permissions(path).at("");
   }
 
   Spot spot(const char* path) { return *user.end(user.tree.locate(path, LastLink::KEEP)); }
@@ -155,6 +178,49 @@ TEST(ExposureHistories, ARollbackAndAClone) {
       EXPECT_EQ(firstDifference(t.permissions(path), expected), "");
     }
   });
+}
+
+TEST(ExposureHistories, TheOlderAndNewerFilesOfADirectoryInARollback) {
+  forEachGuardedTree([](GuardedTree& t) {
+    auto then = t.drawForRoot("source/a");
+    auto snapshot = t.user.snapshot("source", "s");
+    auto from = *t.c.get(hold(t.user.host, t.user.vfs.snapshots().enter(snapshot)));
+    ASSERT_EQ(t.c.get(t.user.tree.remove(t.spot("source/a/file"))), Errno::OK);
+    auto now = t.drawForRoot("source/a");
+    ASSERT_EQ(t.user.write("source/a/newer", 0, "secret"), Errno::OK);
+    ExposureWatch watch(t.c);
+    watch.guard("/source/a/file", then);
+    watch.guard("/source/a/newer", now);
+    ASSERT_EQ(t.user.end(restoreSnapshot(t.user.tree, from, t.spot("source"), t.nobody)),
+              Errno::OK);
+    EXPECT_EQ(t.permissions("source/a").at("").text(), then.text());
+  });
+}
+
+TEST(ExposureHistories, ARestoreIntoADirectoryThatHasReplacedTheOldOne) {
+  std::set<Errno> outcomes;
+  forEachGuardedTree([&outcomes](GuardedTree& t) {
+    ASSERT_TRUE(t.c.get(t.user.vfs.past().keep(kRootInode, {1, 0}, {})).ok());
+    auto then = t.drawForRoot("source/a");
+    t.user.snapshot("source", "s");
+    ASSERT_EQ(t.user.end(removeTree(t.user.tree, t.spot("source/a"), t.nobody)), Errno::OK);
+    auto made = t.user.mkdir("source/a");
+    auto old = t.user.find("source/.snap/s/a");
+    ASSERT_EQ(t.user.end(preserve(t.user.tree, *old, *made)), Errno::OK);
+    bool differs = t.random.chance(70);
+    if (differs) t.drawForRoot("source/a");
+    SetAttr sameMode{.mode = t.random.chance(70), .to = *old};
+    ASSERT_TRUE(t.c.get(t.user.vfs.setattr(made->ino, sameMode, nullptr, {})).ok());
+    // A stricter one may be refused too: history shows the old mode narrowed by the new one (P5).
+    if (differs && !grantsBeyond(t.permissions("source/a").at(""), {then}, {1, 4})) return;
+    auto restoring = t.random.chance(50) ? restore(t.user.tree, "source/a", {.at = "s"}, t.nobody)
+                                         : restore(t.user.tree, "source/a/file", {}, t.nobody);
+    auto err = t.user.end(kj::mv(restoring));
+    EXPECT_EQ(err, differs ? Errno::PERM : Errno::OK);
+    EXPECT_EQ(t.spot("source/a/file").inode.has_value(), !differs);
+    outcomes.insert(err);
+  });
+  EXPECT_EQ(outcomes.size(), 2U);
 }
 
 TEST(ExposureHistories, MirrorUpdates) {
