@@ -54,7 +54,7 @@ on host2 "cd /mnt/dfs; cat small kept scratch/* > /dev/null && cmp large db/old 
 say "too few SSDs for the database"
 on host1 "dfs node class host3 hdd" > /dev/null
 ends_with 0 '^/mnt/dfs/db: not met: .*needs 3 ssd stores' guide host1 '^dfs policy ls'
-equal "$(on host1 "dfs policy ls /mnt/dfs --json" | jq -r '.entries[] | select(.obstacle != "") | .path')" /mnt/dfs/db
+[ "$(on host1 "dfs policy ls /mnt/dfs --json" | jq -r '.entries[] | select(.obstacle != "") | .path')" = /mnt/dfs/db ]
 ends_with 7 'not met: .*needs 3 ssd stores' on host1 "dfs policy wait /mnt/dfs/db --timeout 3s"
 on host3 "cp /mnt/dfs/large /mnt/dfs/db/later"
 lies db/later "hdd ssd 3"
