@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Compares two builds of DFS by their work per CPU second in the steps of workload.sh, to about a percent. Needs root.
+"""Compares two builds of DFS by their work per CPU second in the steps of workload.sh. Needs root.
 
-On a virtual machine, timings drift by far more than that. So both builds run `peers.sh bench dfs` at the same time on one core, and start
-each step together. The CPU time of the daemons, the mount and the workload counts; waiting for disks or timers does not. Each round
-has new clusters, and the builds take turns to go first. Give the same build twice to see the method's own error.
+On a virtual machine, timings drift too much to show a few percent. So both builds run `peers.sh bench dfs` at the same time on one
+core, and start each step together. The CPU time of the daemons, the mount and the workload counts; waiting for disks or timers does
+not. Each round has new clusters, and the builds take turns to go first. Give the same build twice to see the method's own error.
 """
 import argparse
 import collections
