@@ -14,7 +14,7 @@
 namespace dfs {
 
 inline bool hasClasses(uint64_t seed) {
-  return seed % 11 < 3;  // none of the seeds that tests name
+  return seed % 11 < 3;
 }
 
 Task<Outcome<uint64_t>> convertFile(Vfs& vfs, InodeId file, FileHandle keeper);

@@ -57,7 +57,7 @@ Task<void> SharedWorkload::writeAndMove(uint32_t client, uint32_t id) {
   // Some pass the size up to which they count as small (J3).
   uint64_t pieceBytes = random_.chance(80) ? 3000 : kSmallFileBytes / 3 + 1;
   auto pieces = random_.between(1, 4);
-  bool isWhole = true;
+  bool isWhole = true, isReportedLost = false;
   for (uint64_t i = 0; i < pieces; ++i) {
     now_[id] = what =
         c.machine + " write " + file.name + " (ino " + std::to_string(file.ino.value) + ")";
@@ -66,11 +66,14 @@ Task<void> SharedWorkload::writeAndMove(uint32_t client, uint32_t id) {
         c.vfs->write(made->opened.handle, i * pieceBytes, kj::mv(data), {}, nullptr));
     if (losses == lossesOf_[client]) result(client, what, written.err(), true);
     isWhole = isWhole && written.ok() && *written == pieceBytes;
-    if (i == 0 && random_.chance(70)) co_await moveAreaFile(client, id, file, losses);
+    if (i == 0 && random_.chance(70))
+      isReportedLost = co_await moveAreaFile(client, id, file, losses);
   }
-  if (random_.chance(40)) {
+  if (random_.chance(40) || isReportedLost) {
     auto err = co_await c.call(c.vfs->fsync(file.ino, false, made->opened.handle));
     if (losses == lossesOf_[client]) result(client, what + ", and fsync", err, true);
+    if (isReportedLost && err != Errno::IO)
+      journal_.fail(what + ": its rename answered io, but its fsync reports no loss");
     if (err == Errno::OK && isWhole && losses == lossesOf_[client])
       areaFiles_[number].firmBytes = pieces * pieceBytes;
   }
@@ -101,7 +104,7 @@ Task<void> SharedWorkload::checkAreaFiles() {
   }
 }
 
-Task<void> SharedWorkload::moveAreaFile(uint32_t client, uint32_t id, AreaFile file,
+Task<bool> SharedWorkload::moveAreaFile(uint32_t client, uint32_t id, AreaFile file,
                                         uint64_t losses) {
   auto& c = cluster_.client(client);
   auto to = (file.area + random_.between(1, kAreas - 1)) % kAreas;
@@ -110,8 +113,13 @@ Task<void> SharedWorkload::moveAreaFile(uint32_t client, uint32_t id, AreaFile f
   auto mark = admin_->mark();
   auto err =
       co_await c.call(c.vfs->rename(areas_[file.area], file.name, areas_[to], file.name, 0, {}));
-  if (losses != lossesOf_[client]) co_return;  // the file may have gone with the session
-  if (err != Errno::OK && err != Errno::X_DEV) co_return result(client, what, err, false);
+  if (losses != lossesOf_[client]) co_return false;  // the file may have gone with the session
+  if (err != Errno::OK && err != Errno::X_DEV) {
+    // Unless the client knows that the new name is free, it syncs the file first (O3).
+    bool isDataLoss = err == Errno::IO && !mayFail(client, err, false);
+    result(client, what, err, isDataLoss);
+    co_return isDataLoss;
+  }
   journal_.note(what + " = " + nameOf(err).cStr());
   auto explains = [&](const PolicyMap& policies) {
     bool crosses = policyOfArea(policies, areas_, file.area) != policyOfArea(policies, areas_, to);
@@ -119,6 +127,7 @@ Task<void> SharedWorkload::moveAreaFile(uint32_t client, uint32_t id, AreaFile f
   };
   if (std::ranges::none_of(admin_->statesSince(mark), explains))
     journal_.fail(what + " answered " + nameOf(err).cStr());
+  co_return false;
 }
 
 }  // namespace dfs

@@ -183,7 +183,8 @@ class SharedWorkload final : public Workload {
   };
   Task<void> prepareAreas();
   Task<void> writeAndMove(uint32_t client, uint32_t id);
-  Task<void> moveAreaFile(uint32_t client, uint32_t id, AreaFile file, uint64_t losses);
+  Task<bool> moveAreaFile(uint32_t client, uint32_t id, AreaFile file, uint64_t losses);
+  // True: it has failed in a way that only a loss of the file's data explains.
   Task<void> checkAreaFiles();
   void excuseAreaFiles(uint32_t client);
 

@@ -110,6 +110,11 @@ TEST(Simulator, BlocksLeaveAStoreThatALateChangeOfClassTookFromTheirChain) {
   for (auto& failure : runGroupSeed(474, 0).failures) ADD_FAILURE() << failure;
 }
 
+TEST(Simulator, ARenameReportsDataThatAPowerCutTook) {
+  quietLog();
+  for (auto& failure : runSeed(1399, 0).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SameSeedSameTrace) {
   quietLog();
   for (uint64_t seed = 1; seed <= 4; ++seed) {
