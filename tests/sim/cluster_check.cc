@@ -108,6 +108,25 @@ std::vector<std::string> strayBlocks(SimCluster& cluster) {
   return strays;
 }
 
+std::set<uint64_t> blocksOfUnnamedFiles(SimCluster& cluster) {
+  std::set<uint64_t> blocks;
+  auto leader = cluster.leader();
+  if (!leader) return blocks;
+  auto store = cluster.member(*leader)->queries().store();
+  for (auto use = store.from(meta::Table::BLOCK, meta::key(0)); use->valid(); use->next()) {
+    InodeId ino(meta::keyNumber(use->key(), 1));
+    bool isBeingFreed = store.anyInode(ino) == nullptr && store.trim(ino) != nullptr;
+    if (isBeingFreed || store.isOrphan(ino)) blocks.insert(meta::keyNumber(use->key(), 0));
+  }
+  return blocks;
+}
+
+bool isFreed(SimCluster& cluster, uint64_t block) {
+  std::map<uint64_t, schema::Admin::Use> named;
+  return cluster.done(60'000, askNamed(cluster, named)) &&
+         (!named.contains(block) || named[block] == schema::Admin::Use::RECLAIM);
+}
+
 }  // namespace
 
 std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpected) {
@@ -126,6 +145,7 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
   for (uint64_t ms = 0; ms < kStraysGoneMs && !strayBlocks(cluster).empty(); ms += 1000)
     cluster.pass(1000);
   for (auto& stray : strayBlocks(cluster)) problems.push_back(stray);
+  auto ofUnnamed = blocksOfUnnamedFiles(cluster);
   std::map<uint64_t, schema::Admin::Use> named;
   if (!cluster.done(60'000, askNamed(cluster, named)))
     problems.push_back("namedBlocks does not end");
@@ -177,6 +197,9 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
             copy += " unsound";
         }
       }
+      // Verifying takes seconds, in which the unnamed files of an evicted session may be deleted.
+      bool isSuspect = copy == "absent" || copy.ends_with("unsound");
+      if (kept && isSuspect && ofUnnamed.contains(value)) kept = !isFreed(cluster, value);
       if (first.empty()) first = copy;
       if (copy != first && kept) {
         problems.emplace_back(

@@ -115,6 +115,11 @@ TEST(Simulator, ARenameReportsDataThatAPowerCutTook) {
   for (auto& failure : runSeed(1399, 0).failures) ADD_FAILURE() << failure;
 }
 
+TEST(Simulator, UnnamedFilesAreDeletedDuringTheFinalCheck) {
+  quietLog();
+  for (auto& failure : runSeed(1872, 0).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SameSeedSameTrace) {
   quietLog();
   for (uint64_t seed = 1; seed <= 4; ++seed) {
