@@ -1,11 +1,14 @@
 #include "fuse-client/kernel/kernel_timeouts.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
 constexpr uint64_t kAgainMs = 2;
 constexpr uint64_t kKeptMs = 60'000;
 constexpr size_t kKeptMax = 100'000;
+constexpr uint64_t kNotificationsMax = 256;
 
 }  // namespace
 
@@ -15,16 +18,33 @@ void KernelTimeouts::hasOnly(InodeId ino, uint32_t mode, uint32_t uid, uint32_t 
 }
 
 KernelTimeouts::Told& KernelTimeouts::record(uint64_t ino) {
-  if (told_.size() >= sweepAt_) {
-    // What is forgotten gets no timeout the next time.
-    auto over = [now = clock_.bootMs()](uint64_t forMs) {
-      return [now, forMs](auto& one) { return kj::max(one.second.untilMs, one.second.sinceMs) + forMs <= now; };
-    };
-    std::erase_if(told_, over(kKeptMs));
-    if (told_.size() >= kKeptMax) std::erase_if(told_, over(0));
-    sweepAt_ = kj::max(size_t(1024), told_.size() * 2);
-  }
+  if (told_.size() >= sweepAt_) evictUnused();
   return told_[ino];
+}
+
+void KernelTimeouts::evictUnused() {
+  // What is forgotten gets no timeout the next time.
+  auto keptMs = told_.size() < kKeptMax ? kKeptMs : 0;
+  auto isUnused = [keptMs, now = clock_.bootMs()](const Told& told) {
+    return kj::max(told.untilMs, told.sinceMs) + keptMs <= now;
+  };
+  std::vector<InodeId> unused;
+  for (auto& [ino, told] : told_) {
+    if (isUnused(told)) unused.emplace_back(ino);
+  }
+  sweepAt_ = kj::max(size_t(1024), told_.size() * 2);
+  tasks_.add(inBatches(kj::mv(unused), [this, isUnused](InodeId ino) {
+    auto told = told_.find(ino.value);
+    if (told == told_.end() || !isUnused(told->second)) return;
+    end(ino);
+    told_.erase(told);
+    sweepAt_ = kj::max(size_t(1024), sweepAt_ - 2);
+  }));
+}
+
+void KernelTimeouts::forget(InodeId ino) {
+  acls_.erase(ino.value);
+  if (auto told = told_.find(ino.value); told != told_.end()) told->second.untilMs = 0;
 }
 
 void KernelTimeouts::seen(schema::Attr::Reader attr) {
@@ -76,17 +96,54 @@ void KernelTimeouts::expire(InodeId ino, Told& told) {
   }
 }
 
-void KernelTimeouts::endAll() {
-  std::set<uint64_t> all;  // in an order that a seed repeats
-  for (auto& one : told_) {
-    if (clock_.bootMs() < one.second.untilMs) {
-      all.insert(one.first);
-    } else {
-      one.second.untilMs = 0;
+void KernelTimeouts::endTimeouts() {
+  std::set<InodeId> running;  // in an order that a seed repeats
+  std::vector<InodeId> overdue;
+  auto now = clock_.bootMs();
+  for (auto& [ino, told] : told_) {
+    if (now < told.untilMs) {
+      running.emplace(ino);
+    } else if (told.untilMs != 0) {
+      overdue.emplace_back(ino);
     }
   }
-  for (auto ino : all) end(InodeId(ino));
+  for (auto ino : running) end(ino);
+  tasks_.add(inBatches(kj::mv(overdue), [this](InodeId ino) { end(ino); }));
+}
+
+Task<void> KernelTimeouts::inBatches(std::vector<InodeId> inodes,
+                                     kj::Function<void(InodeId)> endOne) {
+  auto number = ++ends_;
+  ending_.insert(number);
+  KJ_DEFER(finished(number));
+  std::sort(inodes.begin(), inodes.end());
+  for (auto next = inodes.begin(); next != inodes.end();) {
+    auto before = ends_;
+    while (next != inodes.end() && ends_ < before + kNotificationsMax) endOne(*next++);
+    for (auto last = ends_; ending_.upper_bound(before) != ending_.upper_bound(last);)
+      co_await over_.next();
+  }
+}
+
+void KernelTimeouts::endAll() {
+  endTimeouts();
   for (auto& one : acls_) one.second.isWatched = false;
+}
+
+void KernelTimeouts::renewed(uint64_t rightEndsMs) {
+  rightEndsMs_ = kj::max(rightEndsMs_, rightEndsMs);
+  if (!watchesRight_ && drop_ != nullptr) tasks_.add(endBeforeRightEnds());
+}
+
+Task<void> KernelTimeouts::endBeforeRightEnds() {
+  watchesRight_ = true;
+  KJ_DEFER(watchesRight_ = false);
+  // From then on give() refuses, until the right is renewed.
+  for (auto now = clock_.bootMs(); now + kLateMs < rightEndsMs_; now = clock_.bootMs()) {
+    auto ms = kj::min(rightEndsMs_ - kLateMs - now, kKeptMs);
+    co_await clock_.timer().afterDelay(ms * kj::MILLISECONDS);
+  }
+  if (hasRight()) endTimeouts();
 }
 
 void KernelTimeouts::mayHaveAcl(InodeId ino, bool isWatched) {

@@ -12,8 +12,8 @@
 // Thread: the loop's. Owner: KernelCache.
 // Invariants:
 //   1. No timeout outlives the right to answer from memory (M2), nor ended() after end().
-//   2. A timeout counts from when a program's thread takes the answer. One that takes it more than kLateMs after it was written, for want
-//      of a processor, may go by it for as long as the timeout though that right is over.
+//   2. A timeout counts from when a program's thread takes the reply, however late. So each one is ended by a notification, at the latest
+//      before that right ends or its record is evicted. Only if this process cannot send it in time does invariant 1 rely on kLateMs.
 //   3. An inode gets no timeout while the kernel may have an outdated ACL of it.
 //   4. Once that right is over, expired timeouts and ACLs are left alone. The change may have returned already, and the notification would
 //      discard the very answer that brings the new rights.
@@ -29,6 +29,7 @@
 
 #include <set>
 #include <unordered_map>
+#include <vector>
 
 namespace dfs {
 
@@ -58,12 +59,12 @@ class KernelTimeouts {
   // That answer: if the process stood still meanwhile the timeout may last too long, and ends at once.
   void end(InodeId ino);
   void endAll();  // every ACL counts as unwatched from now on
-  void renewed(uint64_t rightEndsMs) { rightEndsMs_ = kj::max(rightEndsMs_, rightEndsMs); }
+  void renewed(uint64_t rightEndsMs);
 
   void mayHaveAcl(InodeId ino, bool isWatched);
   // Before the answer is determined. isWatched: endWithAcl() or endAll() will come before it changes.
-  void endWithAcl(InodeId ino);                         // before another mount's change
-  void forget(InodeId ino) { acls_.erase(ino.value); }  // the kernel has evicted it
+  void endWithAcl(InodeId ino);  // before another mount's change
+  void forget(InodeId ino);      // the kernel has evicted it
 
   bool ending() const { return !ending_.empty(); }
   kj::Promise<void> ended();
@@ -78,7 +79,7 @@ class KernelTimeouts {
   struct Told {
     uint32_t mode = 0, uid = 0, gid = 0;
     uint64_t sinceMs = 0;  // the kernel has had these; 0: perhaps it has others, 1: it never had any
-    uint64_t untilMs = 0;  // when it asks again at the latest
+    uint64_t untilMs = 0;  // when it asks again, unless a thread is later than kLateMs; 0: ended
     uint64_t seenMs = 0;   // when these first went into an answer, if sinceMs is 0
     bool areRights(uint32_t itsMode, uint32_t itsUid, uint32_t itsGid) const {
       return mode == itsMode && uid == itsUid && gid == itsGid;
@@ -89,6 +90,11 @@ class KernelTimeouts {
     bool isWatched = true;
   };
   Told& record(uint64_t ino);
+  void evictUnused();
+  void endTimeouts();
+  Task<void> inBatches(std::vector<InodeId> inodes, kj::Function<void(InodeId)> endOne);
+  // Bounds the notifications in flight, so that none times out in a queue. ended() waits for all.
+  Task<void> endBeforeRightEnds();
   bool hasRight() { return clock_.bootMs() < rightEndsMs_; }
   void expire(InodeId ino, Told& told);
   uint64_t msUntilStill(InodeId ino);
@@ -108,6 +114,7 @@ class KernelTimeouts {
       acls_;  // by inode: the kernel may have one, or know that there is none
   uint64_t aclRequests_ = 0;
   uint64_t rightEndsMs_ = 0;
+  bool watchesRight_ = false;
   std::set<uint64_t> ending_;                // by number
   uint64_t ends_ = 0;
   Signal over_;

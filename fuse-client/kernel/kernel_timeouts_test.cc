@@ -25,6 +25,7 @@ struct Telling {
     pass(1);
   }
   void pass(uint64_t ms) { process->env.clock.timer().afterDelay(ms * kj::MILLISECONDS).wait(world.scope); }
+  void suspendFor(uint64_t ms) { world.machine("client").clock.offsetMs += ms; }  // no timer fires
   uint64_t give(uint64_t right = kValidUntil) { return timeouts.give(attr.asReader(), right); }
   void countDrops() {
     timeouts.endBy([this](InodeId) -> kj::Maybe<kj::Promise<bool>> {
@@ -107,9 +108,9 @@ TEST(KernelTimeouts, AreNotGivenUntilAnUnwatchedAclIsDropped) {
   t.timeouts.mayHaveAcl(kParent, true);
   t.pass(5'000);
   t.timeouts.endAll();
-  EXPECT_EQ(t.drops, 1);
+  EXPECT_EQ(t.drops, 2) << "for the timeout, whose reply a thread may not have taken yet";
   EXPECT_EQ(t.give(), 0U);
-  EXPECT_EQ(t.drops, 2);
+  EXPECT_EQ(t.drops, 3);
 }
 
 TEST(KernelTimeouts, AnInvalidationThatComesLateDiscardsNoAnswer) {
@@ -117,7 +118,7 @@ TEST(KernelTimeouts, AnInvalidationThatComesLateDiscardsNoAnswer) {
   t.countDrops();
   EXPECT_EQ(t.give(t.after(3'000)), KernelTimeouts::kDirectoryMs);
   t.timeouts.mayHaveAcl(kParent, true);
-  t.pass(4'000);
+  t.suspendFor(4'000);
   t.timeouts.endWithAcl(kParent);
   EXPECT_EQ(t.drops, 0);
   EXPECT_EQ(t.give(t.after(3'000)), 0U) << "the ACL is outdated";
@@ -128,11 +129,65 @@ TEST(KernelTimeouts, OneThatRanOutWithoutTheRightIsNotEndedLater) {
   Telling t;
   t.countDrops();
   EXPECT_NE(t.give(t.after(2'000)), 0U);
+  t.suspendFor(3'000);
   t.pass(3'000);
   t.timeouts.end(kParent);
   t.timeouts.renewed(kValidUntil);
   t.timeouts.end(kParent);
   EXPECT_EQ(t.drops, 0);
+}
+
+TEST(KernelTimeouts, NoReplyCanStartOneAfterAChangeOrWithoutTheRight) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE(seed);
+    SimRandom random(seed);
+    std::set<uint64_t> untaken;  // replies with a timeout that the kernel would still accept
+    Telling t;
+    t.timeouts.endBy([&](InodeId ino) -> kj::Maybe<kj::Promise<bool>> {
+      untaken.erase(ino.value);
+      return nullptr;
+    });
+    uint64_t rightEndsMs = 0, inodes = 0, given = 0;
+    bool isConnected = true;
+    for (int step = 0; step < 1'000; ++step) {
+      if (random.below(isConnected ? 300 : 5) == 0) isConnected = !isConnected;
+      if (isConnected) t.timeouts.renewed(rightEndsMs = t.after(3'000));
+      for (int i = 0; i < 5; ++i) {
+        InodeId ino(++inodes);
+        t.timeouts.hasOnly(ino, 0755, 0, 0);
+        if (t.timeouts.give(ino, 0755, 0, 0, rightEndsMs) > 0)
+          given += untaken.insert(ino.value).second;
+      }
+      t.pass(random.below(1'000));
+      bool resets = random.below(300) == 0;
+      if (resets) t.timeouts.endAll();
+      ASSERT_TRUE(untaken.empty() || (!resets && t.after(0) < rightEndsMs)) << step;
+      auto changed = random.between(1, inodes);
+      t.timeouts.endWithAcl(InodeId(changed));
+      ASSERT_FALSE(untaken.contains(changed)) << step;
+    }
+    EXPECT_GT(given, inodes / 2);
+  }
+}
+
+TEST(KernelTimeouts, AResetWaitsForALongQueueOfNotifications) {
+  Telling t;
+  auto& timer = t.process->env.clock.timer();
+  auto idleAt = timer.now();
+  t.timeouts.endBy([&](InodeId) {
+    idleAt = kj::max(idleAt, timer.now()) + 100 * kj::MICROSECONDS;
+    return timer.atTime(idleAt).then([&t]() { return ++t.drops > 0; });
+  });
+  constexpr int kTimeouts = 5'000;
+  for (uint64_t ino = 1, given = 0; given < kTimeouts; ++ino) {
+    t.timeouts.hasOnly(InodeId(ino), 0755, 0, 0);
+    given += t.timeouts.give(InodeId(ino), 0755, 0, 0, kValidUntil) > 0;
+  }
+  t.pass(5'000);
+  t.timeouts.forget(kParent);
+  t.timeouts.endAll();
+  t.timeouts.ended().wait(t.world.scope);
+  EXPECT_EQ(t.drops, kTimeouts - 1);
 }
 
 TEST(KernelTimeouts, OnlyARecentChangeOfRightsDelaysTheEndOfAnAcl) {

@@ -120,6 +120,11 @@ TEST(Simulator, UnnamedFilesAreDeletedDuringTheFinalCheck) {
   for (auto& failure : runSeed(1872, 0).failures) ADD_FAILURE() << failure;
 }
 
+TEST(Simulator, AStatReturnsLongAfterAFailover) {
+  quietLog();
+  for (auto& failure : runPageFailovers(2229, 0).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SameSeedSameTrace) {
   quietLog();
   for (uint64_t seed = 1; seed <= 4; ++seed) {
