@@ -53,18 +53,19 @@ IfTaken Copier::ifTaken(const Attr& from, const Spot& to) const {
 }
 
 Task<Errno> checkExposure(Tree& tree, Attr old, Attr today) {
-  bool wasPublic = (old.mode & 05) == 05;
-  bool isAnothers = today.uid != old.uid && today.uid != tree.caller().uid;
-  if (!wasPublic && isAnothers) co_return Errno::PERM;
   auto access = co_await accessThenAndNow(tree, old, today);
   if (!access.ok()) co_return access.err();
+  bool isAnothers = today.uid != old.uid && today.uid != tree.caller().uid;
+  if (isAnothers && !admitsUser(access->then, today.uid)) co_return Errno::PERM;
   co_return admitsMore(access->now, access->then) ? Errno::PERM : Errno::OK;
 }
 
-Task<Outcome<uint32_t>> modeAddedBy(Tree& tree, Attr old, Attr today) {
+Task<Outcome<AddedAccess>> accessAddedBy(Tree& tree, Attr old, Attr today) {
   auto access = co_await accessThenAndNow(tree, old, today);
   if (!access.ok()) co_return access.err();
-  co_return bitsBeyond(access->then, access->now);
+  bool setsOwner = tree.caller().uid == 0 && old.uid != 0 && old.uid != today.uid;
+  if (setsOwner && !admitsUser(access->now, old.uid)) co_return AddedAccess{kGroupAndOthers, true};
+  co_return AddedAccess{bitsBeyond(access->then, access->now)};
 }
 
 Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {

@@ -6,6 +6,7 @@
 #include "common/async/waiting.h"
 #include "fuse-client/paths/descent.h"
 #include "fuse-client/paths/quota_overrides.h"
+#include "fuse-client/paths/rights.h"
 #include "fuse-client/paths/version_reader.h"
 
 #include <map>
@@ -17,8 +18,8 @@ bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today);
 
 Task<Errno> checkExposure(Tree& tree, Attr old, Attr today);
 // PERM: what was in a directory would be exposed if it came back into the one that has its path today.
-Task<Outcome<uint32_t>> modeAddedBy(Tree& tree, Attr old, Attr today);
-// The bits of the old mode that would expose what is in the directory today.
+Task<Outcome<AddedAccess>> accessAddedBy(Tree& tree, Attr old, Attr today);
+// The part of the old permissions that would expose what is in the directory today.
 
 class Copier {
  public:

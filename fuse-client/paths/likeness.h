@@ -7,8 +7,8 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kGroupAndOthers =
-    077;  // without these bits, no ACL admits anybody either
+inline constexpr uint32_t kGroupAndOthers = 077;
+// Without these bits, no ACL admits anybody either.
 
 Task<Errno> makePrivate(Tree& tree, Attr inode);
 // Removes those bits. It must precede a change of owners or the removal of an ACL, after which they

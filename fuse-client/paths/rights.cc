@@ -70,6 +70,12 @@ uint32_t modeOfSuccessor(const Guarded& old, std::optional<uint32_t> wanted, uin
   return modeOfCopy({*wanted, uid, gid}, Acl(), old.uid, old.gid);
 }
 
+bool admitsUser(const DirectoryAccess& directory, uint32_t uid) {
+  ReadGrants grants(directory);
+  auto bits = grants.users.contains(uid) ? grants.users.at(uid) : grants.least;
+  return bits == ReadGrants::kReadAndSearch;
+}
+
 bool admitsMore(const DirectoryAccess& one, const DirectoryAccess& than) {
   ReadGrants after(one), before(than);
   for (auto owner : {one.inode.uid, than.inode.uid}) {

@@ -28,6 +28,13 @@ struct DirectoryAccess {
   Guarded inode;  // its mode overrides the ACL's mask and its entry for others
   Acl acl;
 };
+struct AddedAccess {
+  uint32_t mode = 0;  // bits of group and others
+  bool owner = false;
+};
+
+bool admitsUser(const DirectoryAccess& directory, uint32_t uid);
+// This user, who is not its owner, may list and enter it, whatever their groups.
 bool admitsMore(const DirectoryAccess& one, const DirectoryAccess& than);
 // Whether somebody who owns neither may list or enter the first, but not the second. It does not
 // know who is in which group, so in doubt it is true.

@@ -234,20 +234,21 @@ Task<Errno> RollbackPlanner::compareDirectory(RollbackStep& into, Parent parent,
   Parent self{.certain = parent.certain, .quota = parent.quota, .policy = parent.policy};
   Outcome<Entries> entries = Entries();
   bool timeDiffers = false;
+  auto refusal = Errno::OK;  // of any change below it
   if (today) {
     auto& now = **today;
-    auto refusal = Errno::OK;
     if (!owns(now)) refusal = co_await checkExposure(tree_, *from, now);
-    if (refusal != Errno::OK) co_return refusal;
+    if (refusal != Errno::OK && (refusal != Errno::PERM || now.ino != origin)) co_return refusal;
+    parent.certain = parent.certain && refusal == Errno::OK;
     Outcome<bool> same = !owns(now) || isUnchangedSince(vfs_, *from, now);
     if (!*same) same = co_await hasAttributesOf(tree_, *from, now);
     if (!same.ok()) co_return same.err();
     step.present = now.ino;
     step.restores = !*same;
-    Outcome<uint32_t> added = from->mode & ~now.mode & kGroupAndOthers;
-    if (step.restores) added = co_await modeAddedBy(tree_, *from, now);
+    Outcome<AddedAccess> added = AddedAccess{from->mode & ~now.mode & kGroupAndOthers};
+    if (step.restores) added = co_await accessAddedBy(tree_, *from, now);
     if (!added.ok()) co_return added.err();
-    step.addedMode = *added;
+    step.added = *added;
     timeDiffers = owns(now) && now.mtime != from->mtime;
     self = co_await asParent(*today, parent);
     entries = co_await list(*today);
@@ -257,9 +258,10 @@ Task<Errno> RollbackPlanner::compareDirectory(RollbackStep& into, Parent parent,
   auto err = co_await compareEntries(step, self, from, kj::mv(*entries), path);
   if (err != Errno::OK) co_return err;
   if (parent.certain && step.present != origin) comesBack_.insert(origin);
-  if (step.restores || timeDiffers || !step.steps.empty() || !step.removals.empty())
-    into.steps.push_back(kj::mv(step));
-  co_return Errno::OK;
+  bool changes = step.restores || timeDiffers || !step.steps.empty() || !step.removals.empty();
+  if (!changes) co_return Errno::OK;
+  if (refusal == Errno::OK) into.steps.push_back(kj::mv(step));
+  co_return refusal;
 }
 
 Task<Errno> RollbackPlanner::compareEntries(RollbackStep& step, Parent self, HeldInode from,
@@ -343,7 +345,7 @@ bool RollbackPlanner::dropUnsafe(RollbackStep& step, const std::string& path) {
   std::erase_if(step.steps, isDropped);
   std::erase_if(step.removals, isDropped);
   step.keepsEntries = kept_ != keptBefore;
-  if (step.keepsEntries && step.addedMode != 0) step.restores = false;  // it stays closed
+  if (step.keepsEntries && step.added.mode != 0) step.restores = false;  // it stays closed
   return false;
 }
 

@@ -13,6 +13,7 @@
 
 #include "common/base/storage_policy.h"
 #include "fuse-client/paths/descent.h"
+#include "fuse-client/paths/rights.h"
 
 #include <map>
 
@@ -47,7 +48,7 @@ struct RollbackStep {
   std::optional<Removal> displaced = {};  // anything else that has its name, and goes first
   std::vector<RollbackStep> steps = {};
   std::vector<Removal> removals = {};  // its entries that the snapshot lacks
-  uint32_t addedMode = 0;  // of a reused directory: the bits that its group and others would gain
+  AddedAccess added = {};              // of a reused directory: withheld while it has newer files
   bool keepsEntries = false;  // something stays below it that the snapshot lacks
 };
 

@@ -187,7 +187,10 @@ Task<Errno> SnapshotRestorer::settle(RollbackStep& step, HeldInode from, HeldIno
   if (uid != 0 && uid != today->uid) co_return Errno::OK;
   // Newer files that stay behind may rely on the directory being closed.
   auto wanted = *from;
-  if (step.keepsEntries || !pruned_) wanted.mode &= ~step.addedMode;
+  if (step.keepsEntries || !pruned_) {
+    wanted.mode &= ~step.added.mode;
+    if (step.added.owner) wanted.uid = today->uid;
+  }
   auto same = co_await hasAttributesOf(tree_, wanted, *today);
   auto err = same.err();
   if (same.ok() && (!*same || today->mtime != from->mtime)) {
@@ -238,9 +241,10 @@ Task<Errno> SnapshotRestorer::inDirectory(RollbackStep& step, HeldInode from, He
     Successor successor{path, to->ino, step.group.origin, step.created};
     co_await observer_.beforeFilling(successor);
   }
-  if (phase_ == Phase::FILL && (step.restores || step.addedMode != 0)) {
+  if (phase_ == Phase::FILL && (step.restores || step.added.mode != 0)) {
     auto closed = *from;
-    closed.mode = (closed.mode | S_IRWXU) & ~step.addedMode;
+    closed.mode = (closed.mode | S_IRWXU) & ~step.added.mode;
+    if (step.added.owner) closed.uid = tree_.caller().uid;
     auto err = co_await checkExposure(tree_, *from, *to);
     if (err == Errno::PERM) err = co_await preserve(tree_, closed, *to);
     if (err != Errno::OK) co_return err;

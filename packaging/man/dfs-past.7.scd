@@ -101,6 +101,7 @@ is removed is visible only from the cluster's root, to its owner.
 
 A directory's history moves with it. Opening a directory, or moving it to a public place, shows others nothing that was closed to them at
 the time. Nothing is restored into a directory that is more permissive than the deleted directory of that path, by its mode, group or ACL.
+If the directory itself still exists, *dfs restore* puts files back under the permissions that it has now.
 
 A file's owner can purge it. A directory's owner sets its retention rule, on up to 256 directories, or up to 16 once the cluster has
 4096 rules. Lowering the days of a rule drops older entries at once. A new rule with fewer days leaves earlier deletions under the

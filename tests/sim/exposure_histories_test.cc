@@ -111,10 +111,13 @@ struct GuardedTree {
     KJ_REQUIRE(c.done(60'000, user.vfs.syncAll()));
   }
 
-  ListedInode drawForRoot(const char* path) {
+  ListedInode drawFor(uint32_t owner, const char* path) {
     draw(path);
-    KJ_REQUIRE(c.get(user.vfs.setattr(user.find(path)->ino, {.uid = true}, nullptr, {})).ok());
+    set(path, {.uid = true, .to = {.uid = owner}});
     return permissions(path).at("");
+  }
+  void set(const char* path, const SetAttr& change) {
+    KJ_REQUIRE(c.get(user.vfs.setattr(user.find(path)->ino, change, nullptr, {})).ok());
   }
 
   Spot spot(const char* path) { return *user.end(user.tree.locate(path, LastLink::KEEP)); }
@@ -182,11 +185,11 @@ TEST(ExposureHistories, ARollbackAndAClone) {
 
 TEST(ExposureHistories, TheOlderAndNewerFilesOfADirectoryInARollback) {
   forEachGuardedTree([](GuardedTree& t) {
-    auto then = t.drawForRoot("source/a");
+    auto then = t.drawFor(randomOwnerId(t.random), "source/a");
     auto snapshot = t.user.snapshot("source", "s");
     auto from = *t.c.get(hold(t.user.host, t.user.vfs.snapshots().enter(snapshot)));
     ASSERT_EQ(t.c.get(t.user.tree.remove(t.spot("source/a/file"))), Errno::OK);
-    auto now = t.drawForRoot("source/a");
+    auto now = t.drawFor(randomOwnerId(t.random), "source/a");
     ASSERT_EQ(t.user.write("source/a/newer", 0, "secret"), Errno::OK);
     ExposureWatch watch(t.c);
     watch.guard("/source/a/file", then);
@@ -201,14 +204,14 @@ TEST(ExposureHistories, ARestoreIntoADirectoryThatHasReplacedTheOldOne) {
   std::set<Errno> outcomes;
   forEachGuardedTree([&outcomes](GuardedTree& t) {
     ASSERT_TRUE(t.c.get(t.user.vfs.past().keep(kRootInode, {1, 0}, {})).ok());
-    auto then = t.drawForRoot("source/a");
+    auto then = t.drawFor(0, "source/a");
     t.user.snapshot("source", "s");
     ASSERT_EQ(t.user.end(removeTree(t.user.tree, t.spot("source/a"), t.nobody)), Errno::OK);
     auto made = t.user.mkdir("source/a");
     auto old = t.user.find("source/.snap/s/a");
     ASSERT_EQ(t.user.end(preserve(t.user.tree, *old, *made)), Errno::OK);
     bool differs = t.random.chance(70);
-    if (differs) t.drawForRoot("source/a");
+    if (differs) t.drawFor(0, "source/a");
     SetAttr sameMode{.mode = t.random.chance(70), .to = *old};
     ASSERT_TRUE(t.c.get(t.user.vfs.setattr(made->ino, sameMode, nullptr, {})).ok());
     // A stricter one may be refused too: history shows the old mode narrowed by the new one (P5).
@@ -221,6 +224,56 @@ TEST(ExposureHistories, ARestoreIntoADirectoryThatHasReplacedTheOldOne) {
     outcomes.insert(err);
   });
   EXPECT_EQ(outcomes.size(), 2U);
+}
+
+TEST(ExposureHistories, ARestoreIntoTheDirectoryOfAUserWhomTheOldAclDenied) {
+  using namespace std::string_literals;
+  const auto allButUser2 =
+      "\2\0\0\0"
+      "\1\0\7\0\377\377\377\377"
+      "\2\0\0\0\2\0\0\0"
+      "\4\0\5\0\377\377\377\377"
+      "\20\0\5\0\377\377\377\377"
+      "\40\0\5\0\377\377\377\377"s;
+  quietLog();
+  History c({.stores = 1, .clients = 1, .replicas = 1});
+  TreeUser root(c, 0);
+  GuardedTree t(root, 1);
+  ASSERT_TRUE(c.get(root.vfs.past().keep(kRootInode, {1, 0}, {})).ok());
+  auto makeShared = [&]() {
+    return c.get(root.vfs.setxattr(root.mkdir("shared")->ino, std::string(kAccessAclName),
+                                   kj::heapArray(dataOf(allButUser2)), Vfs::Replace::EITHER, {}));
+  };
+  ASSERT_EQ(makeShared(), Errno::OK);
+  ASSERT_EQ(root.write("shared/file", 0, "secret"), Errno::OK);
+  ASSERT_EQ(root.end(removeTree(root.tree, t.spot("shared"), t.nobody)), Errno::OK);
+  ASSERT_EQ(makeShared(), Errno::OK);
+  for (uint32_t owner : {2, 3}) {
+    t.set("shared", {.uid = true, .to = {.uid = owner}});
+    EXPECT_EQ(root.end(restore(root.tree, "shared/file", {}, t.nobody)),
+              owner == 2 ? Errno::PERM : Errno::OK);
+    EXPECT_EQ(t.spot("shared/file").inode.has_value(), owner != 2);
+  }
+}
+
+TEST(ExposureHistories, ARollbackPassesAnUnchangedDirectoryThatItsOwnerHasOpened) {
+  quietLog();
+  History c({.stores = 1, .clients = 1, .replicas = 1});
+  TreeUser root(c, 0);
+  GuardedTree t(root, 1);
+  root.mkdir("home/team");
+  ASSERT_EQ(root.write("home/team/file", 0, "secret"), Errno::OK);
+  t.set("home", {.uid = true, .to = {.uid = 1}});
+  t.set("home/team", {.mode = true, .to = {.mode = 0770}});
+  auto from = *c.get(hold(root.host, root.vfs.snapshots().enter(root.snapshot("home", "s"))));
+  t.set("home/team", {.mode = true, .to = {.mode = 0775}});
+  Caller member;
+  member.uid = 1;
+  Tree tree(root.host, member);
+  EXPECT_EQ(root.end(restoreSnapshot(tree, from, t.spot("home"), t.nobody)), Errno::OK);
+  ASSERT_EQ(c.get(root.tree.remove(t.spot("home/team/file"))), Errno::OK);
+  EXPECT_EQ(root.end(restoreSnapshot(tree, from, t.spot("home"), t.nobody)), Errno::PERM);
+  EXPECT_FALSE(t.spot("home/team/file").inode);
 }
 
 TEST(ExposureHistories, MirrorUpdates) {
