@@ -156,6 +156,9 @@ class AuthenticatedRegistry final : public schema::Registry::Server {
   kj::Promise<void> newStore(NewStoreContext context) override {
     return context.tailCall(forwarded(kNewStoreMethod, context));
   }
+  kj::Promise<void> blockFates(BlockFatesContext context) override {
+    return context.tailCall(forwarded(kBlockFatesMethod, context));
+  }
   kj::Promise<void> blockRights(BlockRightsContext context) override {
     if (auto* leader = leaderOf(*doors_)) return leader->sessions.blockRights(context);
     context.getResults().setErr(Errno::NOT_LEADER);
@@ -164,6 +167,7 @@ class AuthenticatedRegistry final : public schema::Registry::Server {
 
  private:
   static constexpr uint16_t kRegisterMethod = 0, kViewMethod = 1, kNewStoreMethod = 2;
+  static constexpr uint16_t kBlockFatesMethod = 4;
 
   template <typename Params, typename Results>
   capnp::Request<Params, Results> forwarded(uint16_t method,

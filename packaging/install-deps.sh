@@ -9,7 +9,7 @@ to_build=(
   clang lld cmake ninja-build pkg-config make libc6-dev
   capnproto libcapnp-dev libfuse3-dev liblmdb-dev libxxhash-dev libspdlog-dev libmicrohttpd-dev libjemalloc-dev
   libarchive-dev nettle-dev zlib1g-dev libexpat1-dev libgnutls28-dev libmount-dev libunistring-dev scdoc
-  libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libraft-dev
+  libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libraft-dev libisal-dev
 )
 packages=(
   "${to_build[@]}"

@@ -89,4 +89,6 @@ interface Admin {
   purge @18 (uses :List(BlockUse)) -> (err :T.Errno, purged :UInt32, kept :UInt32);
   # Drops from history the files and versions that have no name and still have these rows (J9). At most kPastPerCommandMax.
   # purged: entries; call again until it is 0. kept: files that stay because their older versions are found through them.
+  stripes @19 (afterChain :UInt32) -> (stripes :List(T.Stripe));
+  # All stripes of the next chains that have any, in order. Empty: the end. Older name servers do not know this call.
 }

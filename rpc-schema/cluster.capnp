@@ -27,7 +27,8 @@ interface NameDoor {
 interface Registry {
   register @0 (node :T.Node, cluster :T.Uuid, space :Space, since :UInt64, control :NodeControl,
                diskSaw :List(UInt64), untouched :Bool,
-               version :UInt32, heard :T.Moment, holds :List(UInt32), revoked :List(T.Uuid))
+               version :UInt32, heard :T.Moment, holds :List(UInt32), revoked :List(T.Uuid),
+               fragments :List(HeldFragments))
       -> (err :T.Errno, id :UInt32, registration :Registration, cluster :T.Uuid, why :Text,
           version :UInt32, moment :T.Moment);
   # Each start of a daemon, and each new connection. A store that belongs to no cluster yet has a
@@ -41,8 +42,9 @@ interface Registry {
   # version, heard: as in NameServer.attach, of what daemons and name servers say to each other.
   # holds: the chains of which it has blocks (H6). Absent: an older daemon, which sends no Report either.
   # revoked: every machine that it knows to be revoked (A12).
-  view @1 (known :UInt64, acceptsDelta :Bool, base :UInt64) -> (err :T.Errno, view :T.View);
-  # Answered when newer than `known`; at once for 0, and then perhaps as a delta from `base`.
+  # fragments: every position of which it has any. Absent: an older daemon, which knows no cold blocks.
+  view @1 (known :UInt64, acceptsDelta :Bool, base :UInt64, node :UInt32) -> (err :T.Errno, view :T.View);
+  # Answered when newer than `known`; at once for 0, and then perhaps as a delta from `base`. node: who asks, for View.stripes.
   newStore @2 (name :Text, host :Text, word :Text) -> (err :T.Errno);
   # Asked by a daemon whose data directory is empty, before it makes a store there. EXIST: the newest
   # store by that name on that host is not in service, so this may be the mount point of its disk.
@@ -50,6 +52,32 @@ interface Registry {
   blockRights @3 (machine :T.Uuid, session :UInt64, blocks :List(UInt64)) -> (err :T.Errno, rights :List(BlockRight));
   # What a session of a restricted machine may do with each of these blocks. NOT_LIVE: that machine has no such session.
   struct BlockRight { readableBytes @0 :UInt32; writable @1 :Bool; }
+
+  blockFates @4 (blocks :List(UInt64)) -> (err :T.Errno, fates :List(Fate));
+  # For at most kInventoryBlocksMax blocks that have fragments and are missing in their chain (Z7). The answer is a confirmed leader's,
+  # and no power cut takes it back. AGAIN: nothing may be deleted now (S5).
+  enum Fate {
+    named @0;   # by a file, a version or a snapshot
+    kept @1;    # by nobody, but a newer copy of the metadata may name it (N6)
+    freed @2;   # it is being deleted, or was
+  }
+}
+
+struct HeldFragments { chain @0 :UInt32; code @1 :T.ErasureCode; position @2 :UInt8; bytes @3 :UInt64; }
+
+struct StripeReport {
+  # As in common/cluster/stripe.h.
+  chain @0 :UInt32;
+  code @1 :T.ErasureCode;
+  epoch @2 :UInt64;
+  isChecked @3 :Bool;
+  complete @4 :UInt16;
+  degraded @5 :UInt16;
+  lostBlocks @6 :UInt64;
+  hasManifests @7 :Bool;
+  isClean @8 :Bool;
+  isEmpty @9 :Bool;
+  blockers @10 :List(UInt32);
 }
 
 struct Space {
@@ -102,6 +130,9 @@ interface Registration {
     outOfInodes @21 :Bool;
     outOfDescriptors @22 :Bool;   # within the last minute
     indexDiskFull @23 :Bool;      # its index is on another file system, which is full
+    fragments @24 :List(HeldFragments);  # with `held`, which does not count them
+    stripes @25 :List(StripeReport);     # of all chains of which it is the head; absent: as told last
+    badFragments @26 :UInt32;     # that fail their checksums here; they are not among the beat's `bad`
   }
   struct Traffic {
     # Client requests since the daemon started. A write counts only at the head of its chain.
@@ -129,11 +160,19 @@ interface NodeControl {
   # The next piece of one; offset 0 begins it. No data: it is whole, and all but the newest `kept` go.
   intact @4 (blocks :List(UInt64)) -> (err :T.Errno, bytes :List(UInt32));
   # For each of at most kInventoryBlocksMax blocks, its length up to the first lost unit; 0 if it is not here.
-  # WRONG_EPOCH: this store does not serve the chain of one of them.
+  # WRONG_EPOCH: this store does not serve the chain of one of them, or its manifest may yet be recovered (Z9).
+  # Of a cold block only the head knows; the other members answer 0.
   extents @5 (chainEpoch :UInt64, blocks :List(UInt64)) -> (err :T.Errno, extents :List(Extent));
   # Of at most kInventoryBlocksMax blocks; all zeros if one is not here. WRONG_EPOCH: this store does not serve their chain in that epoch.
-  struct Extent { epoch @0 :UInt64; version @1 :UInt64; length @2 :UInt32; tellsHoles @3 :Bool; holes @4 :Data; }
-  # holes: below `length`, as in Row. Older daemons do not tell them.
+  struct Extent {
+    epoch @0 :UInt64;
+    version @1 :UInt64;
+    length @2 :UInt32;
+    tellsHoles @3 :Bool;     # older daemons do not
+    holes @4 :Data;          # below `length`, as in Row
+    code @5 :T.ErasureCode;  # absent: the block is not cold
+    isLost @6 :Bool;         # from the head: it is cold, and a part cannot be decoded. `intact` says which
+  }
   trim @6 (chainEpoch :UInt64, block :UInt64, to :Extent) -> (err :T.Errno);
   # To the head: all members cut the block to that length, a positive multiple of 4 KiB (R7). STALE: it no longer has that epoch and
   # version. CORRUPT: the last unit that would remain cannot be read. Older daemons know neither of these two calls.
@@ -141,4 +180,17 @@ interface NodeControl {
   # For at most kInventoryBlocksMax blocks, others that have units in common with them (B7): for each unit at least the nearest lower and
   # the nearest higher id. Older daemons do not know this call.
   struct Sharer { block @0 :UInt64; other @1 :UInt64; units @2 :Data; }  # units: a bitmap
+
+  convert @8 (chainEpoch :UInt64, above :UInt64, upTo :UInt64, conversions :List(Conversion))
+      -> (err :T.Errno, unsuitable :List(UInt64), lastFailure :T.Errno);
+  # To the head: these replace what it has queued for that range of one chain's ids (Z3); at most kInventoryBlocksMax. It answers at once
+  # and works in the background. Its queue is bounded and forgets what fails, so ask again. WRONG_EPOCH.
+  # unsuitable: those that it will not encode, because they are shared, sparse, preallocated or damaged.
+  # lastFailure: of its last conversion in this chain. NO_SPACE; AGAIN: the chain or the stripe is incomplete, or a member does not answer.
+  struct Conversion {
+    block @0 :UInt64;
+    epoch @1 :UInt64;        # these two as in Extent: a block that has changed since is left alone
+    version @2 :UInt64;
+    code @3 :T.ErasureCode;  # absent: back to replicas. A block of another code goes through replicas
+  }
 }

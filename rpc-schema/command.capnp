@@ -150,6 +150,8 @@ struct SetPolicy {
   directory @0 :UInt64;
   policy @1 :T.StoragePolicy;    # absent: it has none of its own any more
   expected @2 :T.StoragePolicy;  # if given: CHANGED unless this one applies there now
+  cold @3 :T.ColdRule;           # with `policy`; absent: the one that applies there now. These two are ignored below format 16
+  expectedCold @4 :T.ColdRule;   # like `expected`
 }
 
 struct SnapshotChange {
@@ -393,6 +395,7 @@ struct PutChains {
   replicas @1 :UInt8;        # the cluster's replica count from now on, and `chains` may be empty; 0: unchanged
   losesData @2 :Bool;        # older bytes may serve from now on, so all data versions change (V13). Ignored below format 13
   useClasses @3 :Bool;       # from now on (J2), and `chains` may be empty. Ignored below format 15
+  stripes @4 :List(T.Stripe);  # all that `chains` have from now on. Ignored below format 16
 }
 
 struct BeginTerm { term @0 :UInt64; name @1 :UInt64; graceSec @2 :UInt32; }

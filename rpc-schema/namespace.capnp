@@ -329,8 +329,11 @@ interface Session {
   nearestPolicy @50 (directory :UInt64) -> (err :T.Errno, policy :DirectoryPolicy);
   policies @51 (directory :UInt64, credentials :T.Credentials, after :UInt64)
       -> (err :T.Errno, policies :List(DirectoryPolicy), next :UInt64);
-  planPolicy @52 (set :C.SetPolicy) -> (err :T.Errno, policy :T.StoragePolicy, before :T.PolicyOutlook, after :T.PolicyOutlook);
-  setPolicy @53 (credentials :T.Credentials, set :C.SetPolicy) -> (err :T.Errno);
+  planPolicy @52 (set :C.SetPolicy)
+      -> (err :T.Errno, policy :T.StoragePolicy, before :T.PolicyOutlook, after :T.PolicyOutlook,
+          cold :T.ColdRule, coldBefore :T.ColdOutlook, coldAfter :T.ColdOutlook, nameServers :UInt8);
+  # cold: absent from older name servers, which ignore cold rules.
+  setPolicy @53 (credentials :T.Credentials, set :C.SetPolicy) -> (err :T.Errno, knowsCold :Bool);
 }
 
 struct DirectoryPolicy {
@@ -340,6 +343,11 @@ struct DirectoryPolicy {
   misplacedBytes @3 :UInt64;
   underReplicatedBytes @4 :UInt64;
   isScanned @5 :Bool;
+  cold @6 :T.ColdRule;
+  coldCounts @7 :T.ColdCounts;
+  coldObstacle @8 :Text;
+  coldCountedAgoMs @9 :UInt64;
+  hidesColdCounts @10 :Bool;
 }
 
 struct LoadReport {
@@ -416,6 +424,7 @@ struct DirectorySettings {
   eachLimit @3 :T.Usage;   # the default quota of its subdirectories
   enforcedRule @4 :C.SetKeeping;  # absent: it has none
   policy @5 :T.StoragePolicy;     # likewise
+  cold @6 :T.ColdRule;            # of that policy
 }
 
 struct DirectoryUsage {

@@ -130,6 +130,7 @@ struct BlockState {
   digest @5 :UInt64;     # of its unit sums, for comparing copies
   bad @6 :Bool;          # known not to match its sums; only in StoreAdmin.blocks
   intact @7 :UInt32;     # with bad: the bytes before its first unit for which no good replica was found
+  code @8 :T.ErasureCode;  # of a cold block, whose `digest` is the id of its manifest; otherwise absent
 }
 
 interface BlockReplica {
@@ -141,7 +142,8 @@ interface BlockReplica {
   # when it is forwarded again after the chain has moved (C2).
 
   install @1 (at :At, state :BlockState, offset :UInt32, data :Data, sums :List(UInt64), last :Bool,
-              request :T.RequestId, requestVersion :UInt64, hole :UInt32, sharing :List(SharedUnits), allocated :Data)
+              request :T.RequestId, requestVersion :UInt64, hole :UInt32, sharing :List(SharedUnits), allocated :Data,
+              manifest :Data)
       -> (err :T.Errno, stamps :List(Stamp), acceptsHoles :Bool, shared :Data);
   # A whole block in pieces, in order; it replaces what is here with `last`. request: the update that
   # is part of these bytes, if any, so that its repeat is known.
@@ -150,6 +152,7 @@ interface BlockReplica {
   # sharing, with the first piece: the answer's `shared` is a bitmap of the units that the receiver has taken from those blocks; they may be
   # left out like holes. allocated, with the last piece: a bitmap of the units that have space.
   # sharing, with later pieces: one entry whose `units` repeat that answer. STALE if another try has begun meanwhile and has taken fewer.
+  # manifest: the block is cold (Z1), and this is its only piece, without data.
 
   inventory @2 (at :At, chain :UInt32, above :UInt64, blocksMax :UInt32, upTo :UInt64)
       -> (err :T.Errno, blocks :List(BlockState), atEnd :Bool);
@@ -161,11 +164,11 @@ interface BlockReplica {
 
   fetch @4 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, asItLies :Bool, salvage :Bool)
       -> (err :T.Errno, state :BlockState, data :Data, sums :List(UInt64), expected :List(UInt64),
-          sharing :List(SharedUnits), allocated :Data);
+          sharing :List(SharedUnits), allocated :Data, manifest :Data);
   # A piece of a copy, for repair of a bad one: install only if `state` still stands (C7). asItLies: nobody has it whole; a copy that an
   # outage has left in doubt is accepted first (B4). CORRUPT otherwise.
   # salvage: waits for no update, and unreadable units come as in install; `expected` has the stored sum of each unit.
-  # sharing, allocated: as in install, with the piece at offset 0.
+  # sharing, allocated: as in install, with the piece at offset 0. manifest: of a cold block, instead of data.
 
   synced @5 (at :At, chain :UInt32) -> (err :T.Errno);
   # All of the chain has been sent in this epoch: make it durable (Y6) and tell the name server that
@@ -182,11 +185,53 @@ interface BlockReplica {
 
   applyUpdates @8 (updates :List(Apply)) -> (applied :List(Applied));
   # As applySmall, with all fields of Update. An older daemon gets the whole block instead.
+  # Here an update may be empty: it only raises the version (Z7).
 
   summary @9 (at :At, first :UInt64, bits :UInt8) -> (err :T.Errno, parts :List(RangeDigest));
   # Of the 2^bits ids from `first`: the digests of its 64 equal parts, without those that have no blocks (C15). NOT_SUP: this store
   # has not been converted to format 5. Older daemons do not know this call.
   struct RangeDigest { first @0 :UInt64; digest @1 :UInt64; }
+}
+
+struct FragmentState {
+  block @0 :UInt64;
+  code @1 :T.ErasureCode;
+  position @2 :UInt8;
+  manifest @3 :UInt64;   # its id
+  tagEpoch @4 :UInt64;
+  tagVersion @5 :UInt64;
+  sealedIn @6 :UInt64;   # the chain's epoch; 0: it is not sealed (Z9)
+  bad @7 :Bool;          # known not to match its sums
+  key @8 :UInt64;        # within this store, for StoreAdmin.verify
+}
+
+interface Fragments {
+  # Between the members of a chain and those of its stripes (docs/design/cold-data.md). AGAIN: this store has not registered yet.
+  struct Ref { block @0 :UInt64; code @1 :T.ErasureCode; position @2 :UInt8; manifest @3 :UInt64; }
+  # NO_BLOCK: no such fragment is here, or one with another manifest.
+
+  read @0 (at :At, ref :Ref, offset :UInt32, bytes :UInt32) -> (err :T.Errno, data :Data, sums :List(UInt64));
+  # At most kReadBytesMax, with sums as in Update. CORRUPT. It needs no epoch, since fragments are immutable.
+  manifest @1 (at :At, ref :Ref) -> (err :T.Errno, manifest :Data);
+
+  # The next four are for the head, which numbers its calls within an epoch. A member executes those of a chain in that order, and
+  # answers STALE to one that was overtaken (Z2). WRONG_EPOCH. Changes are synced before the answer.
+  list @2 (at :At, sequence :UInt64, above :Ref, upTo :UInt64) -> (err :T.Errno, fragments :List(FragmentState), atEnd :Bool);
+  # Of one position, in order of block. Only `atEnd` says that there are no more.
+  upload @3 () -> (upload :Upload);
+  interface Upload {
+    append @0 (data :Data) -> ();
+    finish @1 (at :At, sequence :UInt64, manifest :Data, position :UInt8, sealed :Bool) -> (err :T.Errno);
+    # CORRUPT: the bytes do not match the manifest. EXIST: a fragment with another manifest is in its place. NO_SPACE.
+  }
+  seal @4 (at :At, sequence :UInt64, ref :Ref, sealed :Bool) -> (err :T.Errno);
+  remove @5 (at :At, sequence :UInt64, refs :List(Ref)) -> (err :T.Errno);
+  # At most kBlocksPerReclaimMax, of one chain. Absent ones count as removed.
+
+  syncChain @6 (at :At, chain :UInt32) -> (err :T.Errno);
+  # To a member of the chain: it serves in that epoch, and all that it has applied is on its disk.
+  suspect @7 (at :At, block :UInt64) -> ();
+  # To the head: a fragment of this block is missing or bad.
 }
 
 interface StoreDoor {
@@ -197,6 +242,7 @@ interface StoreDoor {
   # The padding is sent back, so that the call can probe a link (H4). Older daemons ignore it.
   via @3 (node :UInt32) -> (door :StoreDoor);
   # The door of another daemon, which the caller cannot reach: this one passes the calls on. Waits until it is connected with that one.
+  fragments @4 () -> (fragments :Fragments);
 }
 
 interface StoreAdmin {
@@ -209,4 +255,9 @@ interface StoreAdmin {
   # A round of the scrub begins now, and goes as fast as clients let it.
   mend @4 (block :UInt64, from :UInt32) -> (err :T.Errno);
   # Takes the copy of that node, unless it is older than the one here. WRONG_EPOCH: one of the two does not serve its chain.
+  fragments @5 (aboveKey :UInt64) -> (fragments :List(FragmentState), atEnd :Bool);
+  # All that the store has, in order of key. `blocks` does not list them. Older daemons know neither this call nor the next.
+  reconcile @6 (block :UInt64) -> (err :T.Errno);
+  # To the head: it compares the block with its fragments now, and repairs or deletes them (Z7, Z8). CORRUPT: a part of the block is lost.
+  # AGAIN: something remains to be done. WRONG_EPOCH: this is not the head.
 }

@@ -221,6 +221,40 @@ struct Chain {
   poolReplicas @5 :UInt8;
 }
 
+struct ErasureCode { data @0 :UInt8; parity @1 :UInt8; }
+# As in common/base/erasure_code.h.
+
+# These three as in common/base/cold_rule.h.
+struct ColdRule { code @0 :ErasureCode; afterSec @1 :UInt64; }
+struct ColdOutlook {
+  code @0 :ErasureCode;
+  bytes @1 :UInt64;
+  bytesFree @2 :UInt64;
+  diskFailures @3 :UInt8;
+  hostFailures @4 :UInt8;
+  canHeal @5 :Bool;
+  obstacle @6 :Text;
+}
+struct ColdCounts {
+  coldBytes @0 :UInt64;
+  savedBytes @1 :Int64;
+  waitingBytes @2 :UInt64;
+  returningBytes @3 :UInt64;
+  recentBytes @4 :UInt64;
+  openBytes @5 :UInt64;
+  skippedBytes @6 :UInt64;
+}
+
+struct Stripe {
+  # As in common/cluster/stripe.h. It is a part of its chain's record, and travels beside it so that clients need not get it.
+  chain @0 :UInt32;
+  code @1 :ErasureCode;
+  members @2 :List(StripeMember);
+  isClosed @3 :Bool;
+  manifestsLostAt @4 :UInt64;
+}
+struct StripeMember { node @0 :UInt32; position @1 :UInt8; isStale @2 :Bool; }
+
 enum Duty {
   # What is wanted of a store (H3).
   normal @0;
@@ -262,4 +296,5 @@ struct View {
   removedNodes @7 :List(UInt32);
   endedSessions @8 :List(UInt64);
   format @9 :UInt32;            # of the metadata, also in a delta; 0: below 9
+  stripes @10 :List(Stripe);    # only for a store: all stripes of those of `chains` of which it is a member
 }

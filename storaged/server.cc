@@ -10,6 +10,7 @@
 #include "common/status/store_daemon.h"
 #include "storaged/chain/links.h"
 #include "storaged/service/control.h"
+#include "storaged/service/fragment_service.h"
 #include "storaged/service/heartbeat.h"
 #include "storaged/service/restricted_access.h"
 #include "storaged/service/starts.h"
@@ -48,6 +49,10 @@ class Door final : public schema::StoreDoor::Server {
     context.getResults().setReplica(kj::heap<BlockReplica>(parts_, kj::addRef(*calls_)));
     return kj::READY_NOW;
   }
+  kj::Promise<void> fragments(FragmentsContext context) override {
+    context.getResults().setFragments(kj::heap<FragmentService>(parts_, kj::addRef(*calls_)));
+    return kj::READY_NOW;
+  }
   kj::Promise<void> admin(AdminContext context) override {
     context.getResults().setAdmin(admin_);
     context.getResults().setPadding(context.getParams().getPadding());
@@ -75,12 +80,14 @@ class Door final : public schema::StoreDoor::Server {
 
 }  // namespace
 
-struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
+struct StorageServer::Impl final : BlockRepairer, private kj::TaskSet::ErrorHandler {
   Impl(Env& e, StorageOptions o, StoreSeam s)
       : env(e), options(kj::mv(o)), seam(kj::mv(s)), keeper(e) {}
   ~Impl() noexcept(false) { calls->close(); }
 
   Task<void> start();
+  Task<void> assemble();
+  kj::Promise<Repaired> repair(BlockId block) override;
   Task<void> watchDisk();
   Task<void> stop();
   bool nothingOpen();
@@ -119,6 +126,7 @@ struct StorageServer::Impl final : private kj::TaskSet::ErrorHandler {
   kj::Own<UnitRepair> units;
   kj::Own<BadBlocks> bad;
   kj::Own<Replication> replication;
+  kj::Own<ColdData> cold;
   kj::Own<Scrub> scrub;
   kj::Own<Strays> strays;
   kj::Own<AccessParts> parts;
@@ -156,6 +164,32 @@ void StorageServer::Impl::warnOfOtherClass() {
          recorded, command);
 }
 
+kj::Promise<Repaired> StorageServer::Impl::repair(BlockId block) {
+  if (!isFragmentKey(block)) return units->repair(block);
+  // The head rebuilds it.
+  if (auto label = cold->fragments.labelAt(block)) cold->client.suspect(label->manifest.block);
+  return Repaired{Errno::AGAIN};
+}
+
+Task<void> StorageServer::Impl::assemble() {
+  peers = kj::heap<Peers>(env, keeper);
+  client = kj::heap<ReplicaClient>(env, keeper, *peers, *store);
+  units = kj::heap<UnitRepair>(keeper, *store, *client);
+  bad = kj::heap<BadBlocks>(env, keeper, *store, *locks, *this);
+  ReplicaParts chain{env, keeper, *store, *locks, *bad, *client};
+  replication = kj::heap<Replication>(chain, *units, *peers, pace);
+  cold = kj::heap<ColdData>(chain, *replication, pace,
+                            [this](BlockId block) { return heartbeat->askFate(block); });
+  co_await bad->load();
+  co_await cold->fragments.load();
+  scrub = kj::heap<Scrub>(env, *store, *locks, *bad, pace, backups, options.scrubSec);
+  strays = kj::heap<Strays>(env, keeper, *store, *locks);
+  links = kj::heap<Links>(env, keeper, *peers, options.interfaceBytes);
+  parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *replication, *cold, *locks,
+                                            admission, counts, *bad, *scrub, *strays, backups});
+  cold->client.setOwnService(kj::heap<FragmentService>(*parts, kj::addRef(*calls)));
+}
+
 Task<void> StorageServer::Impl::start() {
   KJ_REQUIRE(!options.listen.empty(), "a storage daemon needs an address to listen on");
   KJ_REQUIRE(!options.nameserver.empty(), "a storage daemon needs a name server's address");
@@ -182,18 +216,7 @@ Task<void> StorageServer::Impl::start() {
     if (supports(keeper.view().format, Feature::STORE_TREE_INDEX)) store->convertFormat();
     warnOfOtherClass();
   });
-  peers = kj::heap<Peers>(env, keeper);
-  client = kj::heap<ReplicaClient>(env, keeper, *peers, *store);
-  units = kj::heap<UnitRepair>(keeper, *store, *client);
-  bad = kj::heap<BadBlocks>(env, keeper, *store, *locks, *units);
-  co_await bad->load();
-  replication = kj::heap<Replication>(ReplicaParts{env, keeper, *store, *locks, *bad, *client},
-                                      *units, *peers, pace);
-  scrub = kj::heap<Scrub>(env, *store, *locks, *bad, pace, backups, options.scrubSec);
-  strays = kj::heap<Strays>(env, keeper, *store, *locks);
-  links = kj::heap<Links>(env, keeper, *peers, options.interfaceBytes);
-  parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *replication, *locks, admission,
-                                            counts, *bad, *scrub, *strays, backups});
+  co_await assemble();
   schema::StoreAdmin::Client admin = kj::heap<AdminAccess>(
       *parts, kj::addRef(*calls), kj::Function<std::string()>([this]() { return statusJson(); }));
 
@@ -229,8 +252,8 @@ Task<void> StorageServer::Impl::start() {
     return seam.writeIdentity(env, identity);
   };
   schema::NodeControl::Client control = kj::heap<Control>(*parts, kj::addRef(*calls));
-  heartbeat = kj::heap<Heartbeat>(env, kj::mv(a), keeper, *store, replication->pipeline, *bad,
-                                  security, kj::mv(control), kj::mv(adopt));
+  heartbeat = kj::heap<Heartbeat>(env, kj::mv(a), keeper, *store, replication->pipeline, *cold,
+                                  *bad, security, kj::mv(control), kj::mv(adopt));
   scrub->start();
   tasks->add(store->broken());
   tasks->add(heartbeat->failed());
@@ -289,6 +312,7 @@ Task<void> StorageServer::Impl::stop() {
   links = nullptr;
   strays = nullptr;
   scrub = nullptr;
+  cold = nullptr;
   replication = nullptr;
   bad = nullptr;
   if (store.get() != nullptr) {
@@ -371,7 +395,7 @@ std::string StorageServer::Impl::statusJson() {
     serving += state == MemberState::SERVING;
     syncing += state == MemberState::SYNCING;
     waiting += c.second.stateOf(keeper.self()) != nullptr && !takesUpdates(state);
-    head += c.second.head().orDefault(NodeId()) == keeper.self() && keeper.self();
+    head += keeper.isHead(c.first);
   }
   return toJson(
       status::StoreDaemon{.name = options.name,
@@ -429,6 +453,12 @@ std::string StorageServer::Impl::metrics() {
             replication->resync.installedBlocks());
   w.counter("dfs_store_resync_skipped_total", "Blocks that resync found already identical.",
             replication->resync.skippedBlocks());
+  w.counter("dfs_store_encoded_blocks_total", "Blocks turned into fragments.",
+            cold->converter.encodedBlocks());
+  w.counter("dfs_store_restored_blocks_total", "Cold blocks turned into replicas.",
+            cold->converter.restoredBlocks());
+  w.counter("dfs_store_decoded_bytes_total", "Bytes decoded for want of a fragment.",
+            cold->reader.decodedBytes());
   w.counter("dfs_store_repaired_total", "Bad replicas repaired.", bad->repairedBlocks());
   if (scrub.get() != nullptr) {
     w.counter("dfs_store_scrubbed_total", "Blocks verified by scrubbing.", scrub->readBlocks());
@@ -480,6 +510,10 @@ kj::Promise<void> StorageServer::stop() {
 bool StorageServer::hasStore() const {
   return impl_->store.get() != nullptr;
 }
+ColdData* StorageServer::cold() {
+  return impl_->heartbeat.get() == nullptr ? nullptr : impl_->cold.get();
+}
+
 BlockStore& StorageServer::store() {
   return *impl_->store;
 }

@@ -15,6 +15,8 @@
 
 namespace dfs {
 
+struct ColdData;
+
 struct StorageOptions {
   std::string name = "store1";
   std::string host;                     // failure domain
@@ -67,6 +69,7 @@ class StorageServer {
   bool hasStore() const;  // false early in start()
   BlockStore& store();
   // REQUIRES: hasStore(). For tests and the simulator's checks.
+  ColdData* cold();  // likewise; null while it starts or stops
 
  private:
   struct Impl;

@@ -38,7 +38,7 @@ inline void toWire(const Moment& m, schema::Moment::Builder b) {
 
 inline constexpr unsigned kLeapBits = 7;
 inline constexpr uint32_t kLeapsMax = (1u << kLeapBits) - 2;
-// The inode numbers of the one above are a client's own, for what it shows of the past.
+// The inode numbers of the one above are a client's own, for what it shows of the past; its block ids are a store's, for fragments.
 
 // How many bits a number has in all. Without the leap's there must be room for what one cluster uses in its life.
 inline constexpr unsigned kInodeBits = 48;

@@ -14,7 +14,7 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 15;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 16;  // nameserver/meta/upgrade.cc has what each is
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
@@ -56,6 +56,7 @@ enum class Feature : uint8_t {
   DEFAULT_QUOTAS,
   EXPIRY_PACED_BY_DEPTH,
   STORAGE_CLASSES,  // and policies
+  COLD_DATA,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -96,6 +97,8 @@ constexpr uint32_t firstFormatWith(Feature feature) {
       return 14;
     case Feature::STORAGE_CLASSES:
       return 15;
+    case Feature::COLD_DATA:
+      return 16;
   }
   return UINT32_MAX;
 }

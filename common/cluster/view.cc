@@ -15,6 +15,11 @@ std::string text(capnp::Text::Reader r) {
 
 }  // namespace
 
+const Stripe* ChainInfo::stripe(ErasureCode code) const {
+  auto found = std::ranges::find(stripes, code, &Stripe::code);
+  return found == stripes.end() ? nullptr : &*found;
+}
+
 size_t ChainInfo::servingCount() const {
   return std::ranges::count(members, MemberState::SERVING, &ChainMember::state);
 }
@@ -155,6 +160,12 @@ void update(View& view, schema::View::Reader r) {
   view.format = r.getFormat();
   for (auto n : r.getNodes()) view.nodes[NodeId(n.getId())] = fromWire(n);
   for (auto c : r.getChains()) view.chains[ChainId(c.getId())] = fromWire(c);
+  for (auto s : r.getStripes()) {
+    auto chain = view.chains.find(ChainId(s.getChain()));
+    auto stripe = fromWire(s);
+    KJ_REQUIRE(chain != view.chains.end() && stripe.isValid(), "a malformed stripe", s.getChain());
+    chain->second.stripes.push_back(kj::mv(stripe));
+  }
   for (auto s : r.getSessions()) view.sessions.insert(SessionId(s));
   for (auto n : r.getRemovedNodes()) view.nodes.erase(NodeId(n));
   for (auto s : r.getEndedSessions()) view.sessions.erase(SessionId(s));

@@ -6,6 +6,7 @@
 
 #include "common/base/identity.h"
 #include "common/base/storage_policy.h"
+#include "common/cluster/stripe.h"
 
 #include <kj/map.h>
 #include <kj/vector.h>
@@ -42,8 +43,10 @@ struct ChainInfo {
   std::vector<ChainMember>
       members;  // serving first, head first; then at most one syncing; then others
   PoolId pool = {};
+  std::vector<Stripe> stripes = {};  // one for each code; known only to the leader and to `members`
   bool operator==(const ChainInfo&) const = default;
 
+  const Stripe* stripe(ErasureCode code) const;  // null: none
   size_t servingCount() const;
   bool isReadOnly() const;         // a member that does not serve counts as up to date (C13)
   kj::Maybe<NodeId> head() const;  // the first serving one

@@ -56,7 +56,8 @@ class MethodTable {
     add<schema::Session>(members, {"loadLimits", "setLoadLimit"});
     add<schema::Session>(members, {"nearestPolicy", "policies", "planPolicy", "setPolicy"});
     add<schema::Session>(clients, {"delegateLocks", "returnLocks"});
-    add<schema::Admin>(clients, {"status", "view", "resolve", "rows", "paths", "locks", "load"});
+    add<schema::Admin>(clients,
+                       {"status", "view", "stripes", "resolve", "rows", "paths", "locks", "load"});
     add<schema::Admin>(servers, {"check", "namedBlocks", "blockUses", "blockPaths", "settle"});
     add<schema::Admin>(commands, {"giveUpDisk", "order", "discard", "dump", "backUp", "purge"});
     add<schema::Admin>(servers, {"breakLocks"});  // it writes its own audit line
@@ -67,26 +68,29 @@ class MethodTable {
     add<schema::Group::Snapshot>(servers, {"next"});
     add<schema::RaftPeer>(servers, {"hello", "send", "ping"});
     add<schema::CheckedPeer>(servers, {"prefetch", "digest", "outvoted", "lastRepair"});
-    add<schema::Registry>(servers, {"register", "view", "newStore", "blockRights"});
+    add<schema::Registry>(servers, {"register", "view", "newStore", "blockRights", "blockFates"});
     add<schema::Registration>(servers, {"beat"});
 
     add<schema::StoreDoor>(members, {"storage", "admin"});
     add<schema::StoreDoor>(clients, {"via"});
-    add<schema::StoreDoor>(servers, {"replica"});
+    add<schema::StoreDoor>(servers, {"replica", "fragments"});
+    add<schema::Fragments>(
+        servers, {"read", "manifest", "list", "upload", "seal", "remove", "syncChain", "suspect"});
+    add<schema::Fragments::Upload>(servers, {"append", "finish"});
     add<schema::StorageDaemon>(members,
                                {"read", "write", "sync", "readSmall", "writeSmall", "update"});
     add<schema::BlockReplica>(
         servers, {"apply", "install", "inventory", "remove", "fetch", "synced", "reserve",
                   "applySmall", "applyUpdates", "summary"});
     add<schema::StoreAdmin>(members, {"status"});
-    add<schema::StoreAdmin>(servers, {"blocks", "verify"});
-    add<schema::StoreAdmin>(commands, {"scrub", "mend"});
+    add<schema::StoreAdmin>(servers, {"blocks", "verify", "fragments"});
+    add<schema::StoreAdmin>(commands, {"scrub", "mend", "reconcile"});
 
     // Dialers offer these to the name server that they have authenticated.
     add<schema::Callback>(servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover",
                                     "recallLocks", "breakLocks", "report"});
     add<schema::NodeControl>(servers, {"remove", "inventory", "backups", "keepBackup", "intact",
-                                       "extents", "trim", "sharers"});
+                                       "extents", "trim", "sharers", "convert"});
   }
 
   const MethodEntry* find(uint64_t interfaceId, uint16_t methodId) const {

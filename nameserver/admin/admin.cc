@@ -49,6 +49,7 @@ class Admin::Server final : public schema::Admin::Server {
   DFS_FORWARD(giveUpDisk, GiveUpDisk)
   DFS_FORWARD(order, Order)
   DFS_FORWARD(discard, Discard)
+  DFS_FORWARD(stripes, Stripes)
   DFS_FORWARD(purge, Purge)
   DFS_FORWARD(dump, Dump)
   DFS_FORWARD(backUp, BackUp)

@@ -84,6 +84,7 @@ class Admin {
       Ctx<schema::Admin::GiveUpDiskParams, schema::Admin::GiveUpDiskResults> context);
   Task<void> order(Ctx<schema::Admin::OrderParams, schema::Admin::OrderResults> context);
   Task<void> discard(Ctx<schema::Admin::DiscardParams, schema::Admin::DiscardResults> context);
+  Task<void> stripes(Ctx<schema::Admin::StripesParams, schema::Admin::StripesResults> context);
   Task<void> purge(Ctx<schema::Admin::PurgeParams, schema::Admin::PurgeResults> context);
   Task<void> dump(Ctx<schema::Admin::DumpParams, schema::Admin::DumpResults> context);
   Task<void> backUp(Ctx<schema::Admin::BackUpParams, schema::Admin::BackUpResults> context);

@@ -2,11 +2,13 @@
 
 #include "common/base/limits.h"
 #include "nameserver/admin/admin.h"
+#include "nameserver/cluster/stripe_wire.h"
 
 namespace dfs {
 namespace {
 
 constexpr size_t kDumpsMax = 4;  // at once; each may hold KvScan::kChangeBytesMax
+constexpr size_t kStripePageBytes = kFrameBytesMax / 8;
 
 }  // namespace
 
@@ -70,6 +72,19 @@ Task<void> Admin::discard(
     for (auto block : blocks) sessions_.tails().discard(block);
   }
   co_await cluster_.discard(kj::mv(blocks), context.getParams().getKept());
+}
+
+Task<void> Admin::stripes(
+    Ctx<schema::Admin::StripesParams, schema::Admin::StripesResults> context) {
+  co_await replicator_.confirm();
+  auto& chains = cluster_.view().chains;
+  std::vector<const ChainInfo*> page;
+  auto next = chains.upper_bound(ChainId(context.getParams().getAfterChain()));
+  for (size_t bytes = 0; next != chains.end() && bytes < kStripePageBytes; ++next) {
+    page.push_back(&next->second);
+    bytes += stripeWireBytes(next->second);
+  }
+  setStripes(context.getResults(), page);
 }
 
 Task<void> Admin::dump(Ctx<schema::Admin::DumpParams, schema::Admin::DumpResults> context) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <cmath>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace dfs {
 namespace {
@@ -65,7 +66,7 @@ std::optional<status::Traffic> describeTraffic(const NodeInfo& node,
 }
 
 status::Store describeStore(const NodeInfo& node, const NodeStatus& heard,
-                            const ChainsByState& chains) {
+                            const ChainsByState& chains, bool isInStripes) {
   using status::StoreState;
   auto count = [&](MemberState state) { return chains.at(static_cast<size_t>(state)); };
   return {.id = node.id.value,
@@ -90,7 +91,7 @@ status::Store describeStore(const NodeInfo& node, const NodeStatus& heard,
                      .offline = count(MemberState::OFFLINE),
                      .lastServing = count(MemberState::LAST_SERVING)},
           .zone = node.zone,
-          .duty = dutyOf(node, std::ranges::max(chains) != 0),
+          .duty = dutyOf(node, std::ranges::max(chains) != 0 || isInStripes),
           .maintainedUntil = status::timestamp(node.role.maintainedUntilSec),
           .heldBytes = heard.heldBytes,
           .latency = describeLatency(heard.latency),
@@ -109,13 +110,19 @@ status::Store describeStore(const NodeInfo& node, const NodeStatus& heard,
 std::vector<status::Store> describeStores(Cluster& cluster) {
   auto& view = cluster.view();
   std::unordered_map<uint64_t, ChainsByState> chains;
+  std::unordered_set<uint64_t> inStripes;
   for (auto& [id, chain] : view.chains) {
     for (auto& m : chain.members) chains[m.node.value].at(static_cast<size_t>(m.state)) += 1;
+    for (auto& stripe : chain.stripes) {
+      for (auto& m : stripe.members) inStripes.insert(m.node.value);
+    }
   }
   std::vector<status::Store> stores;
   stores.reserve(view.nodes.size());
-  for (auto& node : cluster.nodes())
-    stores.push_back(describeStore(view.nodes.at(node.id), node, chains[node.id.value]));
+  for (auto& node : cluster.nodes()) {
+    stores.push_back(describeStore(view.nodes.at(node.id), node, chains[node.id.value],
+                                   inStripes.contains(node.id.value)));
+  }
   return stores;
 }
 

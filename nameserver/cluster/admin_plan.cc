@@ -8,6 +8,7 @@
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/class_assignment.h"
 #include "nameserver/cluster/progress.h"
+#include "nameserver/cluster/stripe_planner.h"
 
 #include <algorithm>
 
@@ -76,6 +77,30 @@ struct AdminPlanner {
     return count;
   }
 
+  template <typename Is>
+  size_t countStripes(Is is) const {  // of the chains in which it has a position
+    size_t count = 0;
+    for (auto& [id, chain] : view.chains) {
+      if (!isInStripes(chain, node.id)) continue;
+      for (auto& stripe : chain.stripes) count += is(StripeCondition(chain, stripe, stores));
+    }
+    return count;
+  }
+
+  size_t dependentStripes() const {
+    return countStripes([this](const StripeCondition& state) { return state.dependsOn(node.id); });
+  }
+
+  Work stripesToDrain() const {
+    auto then = changedStores();
+    for (auto& [id, chain] : view.chains) {
+      if (isInStripes(chain, node.id)) then.chains[id] = chain;
+    }
+    if (then.chains.empty()) return {};
+    SoundStripes sound;
+    return planStripes(then, stores, {}, sound).healing.ofStore[node.id];
+  }
+
   AdminPlan drain() {
     if (node.role.duty == Duty::DRAINING) return unchanged(" is being drained already");
     node.role.duty = Duty::DRAINING;
@@ -85,13 +110,14 @@ struct AdminPlanner {
       if (chain.stateOf(node.id) != nullptr) then.chains[id] = chain;
     }
     auto work = heal(then, stores, pools).ofStore[node.id];
+    work.add(stripesToDrain());
     node.role.bytes = work.bytes;
     auto text = sizeText(static_cast<double>(work.bytes)) + " in " + std::to_string(work.chains) +
-                " chains move from " + node.name +
+                " " + unitsOf(work) + " move from " + node.name +
                 " to other stores; it serves them until they have arrived";
     if (work.stuck != 0)
-      text += ". " + std::to_string(work.stuck) +
-              " chains cannot move yet: " + wordsOf(work.why).reason;
+      text += ". " + std::to_string(work.stuck) + " " + unitsOf(work) +
+              " cannot move yet: " + wordsOf(work.why).reason;
     return granted(text + policiesLeftShort());
   }
 
@@ -112,6 +138,12 @@ struct AdminPlanner {
       return {{Errno::BUSY, node.name + " alone serves " + std::to_string(last) +
                                 " chains: their files would be unavailable while it is down"}};
     }
+    auto dependent = stores.at(node.id).alive ? dependentStripes() : 0;
+    if (dependent != 0 && !command.force) {
+      return {{Errno::BUSY, node.name + " is needed to read " +
+                                counted(dependent, "stripe", "stripes") +
+                                ": their cold data would be unavailable while it is down"}};
+    }
     node.role.maintainedUntilSec = nowSec + static_cast<int64_t>(command.seconds);
     return granted(node.name + " may be down until " + isoTime(node.role.maintainedUntilSec) +
                    " without being replaced");
@@ -123,6 +155,28 @@ struct AdminPlanner {
     return granted("the maintenance of " + node.name + " is over");
   }
 
+  std::string removalText(size_t lastOfChains, size_t dependent) const {
+    auto chains = std::ranges::count_if(
+        view.chains, [this](auto& one) { return one.second.stateOf(node.id) != nullptr; });
+    auto stripes = countStripes([this](const StripeCondition& state) {
+      auto isOwn = [this](auto& m) { return m.node == node.id && m.mayHold(); };
+      return !state.isEmpty && std::ranges::any_of(state.members, isOwn);
+    });
+    auto text = node.name + " leaves the cluster for good";
+    if (chains == 0 && stripes == 0) text += "; it holds nothing that is needed";
+    if (chains != 0) {
+      text += "; " + std::to_string(chains) +
+              " chains have one replica fewer until other stores have rebuilt it";
+    }
+    if (stripes != 0)
+      text += "; " + counted(stripes, "stripe loses", "stripes lose") + " its fragments";
+    if (lastOfChains != 0)
+      text += "; data that only it holds in " + std::to_string(lastOfChains) + " chains is lost";
+    if (dependent != 0)
+      text += "; cold data in " + counted(dependent, "stripe", "stripes") + " may be lost";
+    return text + policiesLeftShort();
+  }
+
   AdminPlan remove() {
     auto last = lastCopies();
     if (last != 0 && !command.force) {
@@ -130,12 +184,22 @@ struct AdminPlanner {
           {Errno::BUSY, node.name + " holds the last replica of " + std::to_string(last) +
                             " chains: drain it first, or start the other stores of these chains"}};
     }
+    auto dependent = dependentStripes();
+    if (dependent != 0 && !command.force) {
+      return {{Errno::BUSY, node.name + " is needed to read " +
+                                counted(dependent, "stripe", "stripes") +
+                                " of cold data: drain it first, or start their other stores"}};
+    }
     auto heir = std::find_if(stores.begin(), stores.end(),
                              [&](auto& s) { return s.first != node.id && s.second.alive; });
     std::vector<ChainInfo> chains;
     for (auto& [id, chain] : view.chains) {
-      if (chain.stateOf(node.id) == nullptr) continue;
-      auto& next = chains.emplace_back(withoutMember(chain, node.id));
+      bool isMember = chain.stateOf(node.id) != nullptr;
+      if (!isMember && !isInStripes(chain, node.id)) continue;
+      auto& next = chains.emplace_back(isMember ? withoutMember(chain, node.id) : chain);
+      next.epoch = chain.epoch + 1;
+      for (auto& stripe : next.stripes)
+        std::erase_if(stripe.members, [this](auto& m) { return m.node == node.id; });
       if (!next.members.empty()) continue;
       if (heir == stores.end())
         return {{Errno::INVAL, "no other store is in service: start one first"}};
@@ -144,14 +208,7 @@ struct AdminPlanner {
     }
     node.role = {Duty::REMOVED, nowSec};
     node.online = false;
-    auto text = node.name + " leaves the cluster for good; ";
-    text += chains.empty()
-                ? "it holds nothing that is needed"
-                : std::to_string(chains.size()) +
-                      " chains have one replica fewer until other stores have rebuilt it";
-    if (last != 0)
-      text += "; data that only it holds in " + std::to_string(last) + " chains is lost";
-    return granted(text + policiesLeftShort(), kj::mv(chains), last != 0);
+    return granted(removalText(last, dependent), kj::mv(chains), last + dependent != 0);
   }
 
   AdminPlan setClass() {

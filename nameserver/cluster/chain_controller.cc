@@ -1,6 +1,5 @@
 #include "nameserver/cluster/chain_controller.h"
 
-#include "common/cluster/moment.h"
 #include "common/cluster/versions.h"
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/standstill.h"
@@ -83,6 +82,8 @@ Task<void> ChainController::step() {
   co_await commands_.executeQueued();
   co_await admission_.addNewStores();
   co_await adoptChains();
+  auto arrivals = admission_.arrivals();
+  co_await stripes_.admit(arrivals);
   co_await reconfigureChains();
   co_await writeOnlineFlags();
   co_await admission_.finishBatch();
@@ -97,13 +98,10 @@ Task<void> ChainController::step() {
 Task<void> ChainController::adoptChains() {
   // Those that were made after the backup: their blocks are kept (N6), so they must be mended and moved like others.
   std::map<ChainId, ChainInfo> found;
-  // Their pools are not known, but no file has their blocks.
-  auto replicas = c_.publisher.pools().replicas();
-  auto epoch = firstAfter(leapOf(c_.view.version, kVersionBits), kVersionBits);
   for (auto [id, pending] : admission_.arrivals()) {
     for (auto chain : pending->disk.forgotten) {
       if (!pending->olderDisk && c_.view.chain(chain) == nullptr)
-        found[chain] = {chain, epoch, replicas, {{id, MemberState::LAST_SERVING, 0}}};
+        found[chain] = c_.foundChain(chain, id);
     }
   }
   std::vector<ChainInfo> chains;

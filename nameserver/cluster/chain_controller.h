@@ -22,6 +22,7 @@ class ChainController final : private kj::TaskSet::ErrorHandler {
 
   StoreAdmission& admission() { return admission_; }
   StoreCommands& commands() { return commands_; }
+  StripeDriver& stripes() { return stripes_; }
   const Moves& moves() const { return healing_.moves(); }
   kj::Promise<void> advanceEpochs(EpochScope scope);  // as in Cluster
 
@@ -43,7 +44,8 @@ class ChainController final : private kj::TaskSet::ErrorHandler {
   const uint32_t storesExpected_;
   StepContext c_;
   StoreAdmission admission_{c_};
-  HealingDriver healing_{c_};
+  StripeDriver stripes_{c_};
+  HealingDriver healing_{c_, stripes_};
   StoreCommands commands_{c_, admission_, healing_};
   Waiters epochWaiters_;
   uint64_t epochRequests_ = 0;

@@ -293,6 +293,7 @@ ChainInfo withAllThatIsLeft(const ChainInfo& chain) {
   if (chain.servingCount() != 0) return next;
   for (auto& m : next.members) m = {m.node, MemberState::LAST_SERVING, 0};
   next.epoch += 1;
+  for (auto& stripe : next.stripes) stripe.manifestsLostAt = next.epoch;
   return next;
 }
 

@@ -54,7 +54,7 @@ using ChainReports = std::map<NodeId, MemberReport>;
 
 ChainInfo withAllThatIsLeft(const ChainInfo& chain);
 // A person has given up what served last: each member may serve with what it has, the newest of it.
-// The same if somebody serves.
+// Its stripes have to recover their manifests (Z9). The same if somebody serves.
 
 ChainInfo withoutMember(const ChainInfo& chain, NodeId node);
 // A person has removed that store. If it had the last whole copy: as withAllThatIsLeft().

@@ -3,6 +3,7 @@
 #include "nameserver/cluster/capacity.h"
 #include "nameserver/cluster/cluster_parts.h"
 #include "nameserver/cluster/policy_outlook.h"
+#include "nameserver/cluster/stripe_layout.h"
 
 namespace dfs {
 
@@ -18,7 +19,8 @@ ClusterParts::ClusterParts(Env& env, kj::Own<ClusterState> state, Replicator& re
       controller_(env.clock, *state_, proposer_, registry_, publisher_, options.nodesExpected),
       reclaim_(env, *state_, proposer_, registry_, publisher_),
       leash_(kj::refcounted<Leash>(Leash::Ends{controller_.admission(), publisher_, registry_,
-                                               replicator, *state_, witnesses_, viewBudget_})) {}
+                                               replicator, *state_, witnesses_, viewBudget_,
+                                               reclaim_})) {}
 
 ClusterParts::~ClusterParts() noexcept(false) {
   leash_->cut();
@@ -36,6 +38,17 @@ Space ClusterParts::space(StoragePolicy policy) {
 
 PolicyOutlook ClusterParts::outlook(StoragePolicy policy) {
   return outlookOf(view(), registry_, pools(), policy);
+}
+
+StripeOutlook ClusterParts::stripeOutlook(ErasureCode code) {
+  return stripeOutlookOf(view(), registry_, controller_.stripes().survey().codes, code);
+}
+
+const StripeReport* ClusterParts::stripeReport(StripeId id) {
+  auto chain = view().chain(id.chain);
+  if (chain == nullptr || chain->stripe(id.code) == nullptr) return nullptr;
+  auto head = registry_.find(chain->head().orDefault(NodeId()));
+  return head == nullptr ? nullptr : findReport(head->stripes.get(), id);
 }
 
 std::vector<StorageClass> ClusterParts::separateClasses() {
@@ -58,7 +71,7 @@ void ClusterParts::addHealth(HealthPart part, std::vector<HealthSentence>& all) 
              : part == HealthPart::UPKEEP ? upkeep
                                           : classHealth;
   add(all, {view(), registry_, pools(), registry_.summaries(view()), controller_.moves(), options_,
-            env_.clock.wallTime().sec});
+            env_.clock.wallTime().sec, controller_.stripes().survey()});
 }
 
 std::vector<HealthSentence> Cluster::health() {
@@ -96,7 +109,7 @@ std::vector<NodeStatus> ClusterParts::nodes() {
       status.scrub = store->scrub;
       status.disk = store->diskState;
       status.traffic = store->traffic;
-      status.heldBytes = store->held.total();
+      status.heldBytes = store->held.total() + store->fragmentBytes;
     }
     auto& moves = controller_.moves().ofStore;
     if (moves.count(id) != 0) status.moving = moves.at(id);

@@ -124,6 +124,21 @@ struct NodeStatus {
   StorageClass storageClass = StorageClass::ANY;  // as recorded, or else as it reports
 };
 
+struct StripeOutlook {
+  // What the stores offer to a code.
+  uint64_t bytes = 0, bytesFree = 0;           // of user data, if all of it had that code
+  uint8_t diskFailures = 0, hostFailures = 0;  // that a cold block survives
+  bool canHeal = false;       // another host can take the place of one that is lost
+  std::string obstacle = {};  // why no stripe can be made now, and the remedy; empty: one can
+};
+
+struct StripeCounts {
+  uint64_t stripes = 0;                    // that are not known to be empty
+  uint64_t degraded = 0, unavailable = 0;  // of these; none is counted as both
+  uint64_t lostBlocks = 0, badFragments = 0;
+  uint64_t fragmentBytes = 0;  // on the stores that are not down
+};
+
 using Places = std::vector<std::pair<ChainId, uint32_t>>;
 enum class FileSize : uint8_t { LARGE, SMALL };  // J3
 
@@ -175,6 +190,14 @@ class Cluster {
   // that serve are full. AGAIN: none serves at the moment; wait and ask again.
   virtual Space space(StoragePolicy policy) = 0;
   virtual PolicyOutlook outlook(StoragePolicy policy) = 0;  // also of one that is not in use yet
+
+  virtual void wantStripe(ChainId chain, ErasureCode code) = 0;
+  // The chain has blocks to encode. It gets an open stripe within a second or two, unless the code
+  // has an obstacle. This is not persisted and expires, so repeat it while such blocks remain.
+  virtual StripeOutlook stripeOutlook(ErasureCode code) = 0;  // takes a pass over all stores
+  virtual const StripeReport* stripeReport(StripeId id) = 0;
+  // The latest of the chain's head, perhaps of an earlier epoch. Null: none. Valid until the next wait.
+  virtual StripeCounts stripeCounts() = 0;  // about a second old
 
   virtual std::vector<StorageClass> separateClasses() = 0;
   // The sets of stores that fill up independently: SSD and HDD if there are stores of both and some pool has a class; else ANY.

@@ -51,6 +51,12 @@ class ClusterParts final : public Cluster {
   Outcome<Places> place(StoragePolicy policy, FileSize size, uint32_t blocks) override;
   Space space(StoragePolicy policy) override;
   PolicyOutlook outlook(StoragePolicy policy) override;
+  void wantStripe(ChainId chain, ErasureCode code) override {
+    controller_.stripes().want({chain, code});
+  }
+  StripeOutlook stripeOutlook(ErasureCode code) override;
+  const StripeReport* stripeReport(StripeId id) override;
+  StripeCounts stripeCounts() override { return controller_.stripes().survey().counts; }
   std::vector<StorageClass> separateClasses() override;
   Space classSpace(StorageClass storageClass) override;
   bool isFull(StorageClass storageClass) override;

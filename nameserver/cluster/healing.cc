@@ -1,6 +1,7 @@
 #include "nameserver/cluster/healing.h"
 
 #include "common/base/limits.h"
+#include "nameserver/cluster/balance.h"
 #include "nameserver/cluster/spread.h"
 
 #include <kj/debug.h>
@@ -14,15 +15,7 @@
 namespace dfs {
 namespace {
 
-constexpr double kUneven = 0.10;
-// Of its room: by so much a store may be fuller or emptier than all are together.
-constexpr uint64_t kSpareBytes = uint64_t(32)
-                                 << 20;  // left to a store that takes a chain without need
 constexpr size_t kMembersMax = size_t(2) * kReplicasMax;
-constexpr size_t kTakersMax = 16;  // that are the emptiest, and as many again from different zones
-constexpr size_t kWindowStores = 64;  // among which a replacement is looked for first
-constexpr size_t kFullSearchesMax = 32;
-constexpr double kNearlyFull = 0.9;
 
 using Nodes = std::vector<NodeId>;
 
@@ -54,12 +47,14 @@ struct Store {
   const StoreSummary& summary;
   Duty duty;
   StorageClass storageClass;                                                      // SSD or HDD
-  double capacity = static_cast<double>(summary.held.total() + summary.room + 1);  // bytes
-  uint64_t load = 0;
+  double capacity = static_cast<double>(summary.held.total() + summary.fragmentBytes +
+                                        summary.room + 1);  // bytes
+  uint64_t load = std::max<int64_t>(
+      0, static_cast<int64_t>(summary.fragmentBytes) + summary.fragmentBytesComing);
   uint64_t places = 0;
   uint64_t fairPlaces[2] = {};
   // The mean of all stores, and of its class; or of those in its zone, if that is less.
-  uint64_t comingBytes = 0;
+  uint64_t comingBytes = std::max<int64_t>(0, summary.fragmentBytesComing);
   size_t coming[2] = {};  // chains, by whether they lack a copy
 
   void count(uint64_t bytes) {
@@ -153,7 +148,7 @@ class Healer {
     // Chains are never removed. One that is no longer needed must not depend on one disk, or on many.
     auto reports = [this](auto& m) { return serves(m) && store(m.node).summary.alive; };
     if (!counted_ || std::ranges::none_of(chain.members, reports)) return chain.replicas;
-    return bytesOf(chain) == 0 ? pools_.replicas() : chain.pool.replicas;
+    return bytesOf(chain) == 0 && chain.stripes.empty() ? pools_.replicas() : chain.pool.replicas;
   }
 
   void survey(const ChainInfo& chain) {
@@ -521,8 +516,7 @@ class Healer {
     }
     bool told = false;
     auto count = [&](Work& work) {
-      work = {work.chains + 1, work.bytes + bytes, work.stuck + (why != Obstacle::NONE),
-              std::max(work.why, why)};
+      work.add({1, bytes, why != Obstacle::NONE, why});
       told = true;
     };
     for (auto& m : chain.members) {

@@ -32,6 +32,8 @@ enum class Obstacle {
   NOT_SERVED,  // nobody has it to give
   BAD_BLOCKS,
   OTHERS_AWAY,
+  FEW_HOSTS,      // no host without a fragment of the stripe has a store in service
+  FEW_FRAGMENTS,  // too few are within reach to decode
 };
 
 struct Work {
@@ -40,6 +42,12 @@ struct Work {
   uint64_t bytes = 0;
   size_t stuck = 0;  // of these chains
   Obstacle why = Obstacle::NONE;
+  size_t stripes = 0;  // of `chains`, so many are positions of stripes
+
+  void add(const Work& more) {
+    *this = {chains + more.chains, bytes + more.bytes, stuck + more.stuck, std::max(why, more.why),
+             stripes + more.stripes};
+  }
 };
 
 struct Healing {
@@ -47,6 +55,7 @@ struct Healing {
   std::map<NodeId, Work> ofStore;  // away from one that is lost or drained; to one that is filling
   Work lacking;                    // of chains with too few members
   Work evening;                    // all else that is under way
+  Work rebuilding;                 // of degraded stripes
 };
 
 Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools);

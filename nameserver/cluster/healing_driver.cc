@@ -7,6 +7,12 @@ namespace {
 
 constexpr uint64_t kHealMs = 1'000;
 
+void addStripeWork(Healing& healing, const Healing& ofStripes) {
+  for (auto& [node, work] : ofStripes.ofStore) healing.ofStore[node].add(work);
+  healing.evening.add(ofStripes.evening);
+  healing.rebuilding = ofStripes.rebuilding;
+}
+
 }  // namespace
 
 bool HealingDriver::isDue() const {
@@ -20,7 +26,9 @@ Task<void> HealingDriver::run() {
   if (pools.settings().usesClasses && pools.domains(StorageClass::SSD).stores != 0 &&
       pools.domains(StorageClass::HDD).stores != 0)
     co_await giveClasses(stores, pools);
+  auto ofStripes = co_await stripes_.run(stores);
   auto healing = co_await healInSlices(c_.view, stores, pools, c_.budget);
+  addStripeWork(healing, ofStripes);
   moves_.see(healing, c_.clock.bootMs());
   auto& changed = healing.changed;
   std::vector<NodeInfo> nodes;
@@ -63,7 +71,9 @@ Task<void> HealingDriver::giveClasses(const StoreSummaries& stores, const Pools&
 Task<void> HealingDriver::updateMoves() {
   auto stores = c_.registry.summaries(c_.view);
   auto pools = c_.publisher.pools();
+  auto ofStripes = co_await stripes_.plan(stores);
   auto healing = co_await healInSlices(c_.view, stores, pools, c_.budget);
+  addStripeWork(healing, ofStripes.healing);
   moves_.see(healing, c_.clock.bootMs());
 }
 

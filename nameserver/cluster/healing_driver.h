@@ -1,16 +1,16 @@
 #pragma once
 // Carries out what healing.h plans, tracks its progress, and ends the administrative states that
-// depend on it (H2, H3).
+// depend on it (H2, H3). Stripes go first, and their work counts like that of chains.
 //
 // Thread: the loop's. Owner: ChainController.
 
-#include "nameserver/cluster/step_context.h"
+#include "nameserver/cluster/stripe_driver.h"
 
 namespace dfs {
 
 class HealingDriver {
  public:
-  explicit HealingDriver(StepContext& context) : c_(context) {}
+  HealingDriver(StepContext& context, StripeDriver& stripes) : c_(context), stripes_(stripes) {}
   KJ_DISALLOW_COPY(HealingDriver);
 
   bool isDue() const;  // how long stores are absent, and how full, changes without an event
@@ -23,6 +23,7 @@ class HealingDriver {
   NodeRole nextRole(const NodeInfo& node, const StoreSummary& store) const;
 
   StepContext& c_;
+  StripeDriver& stripes_;
   Moves moves_;
   uint64_t lastRunMs_ = 0;
 };

@@ -19,6 +19,10 @@ struct Effect {
   size_t toResync = 0;
   std::string symptom;
   Work replacement;  // if it does not come back; of a sample of its chains
+  bool isInStripes = false;
+  const char* availability = "";  // of all but the chains that are `waiting`
+
+  bool holdsNothing() const { return chains == 0 && !isInStripes; }
 };
 using Effects = std::unordered_map<uint64_t, Effect>;  // by node
 
@@ -48,6 +52,9 @@ void forecastReplacements(Effects& effects, const HealthFacts& f) {
 Effects effectsOf(const HealthFacts& f) {
   Effects effects;
   for (auto& [id, chain] : f.view.chains) {
+    for (auto& stripe : chain.stripes) {
+      for (auto& m : stripe.members) effects[m.node.value].isInStripes = true;
+    }
     auto serving = chain.servingCount();
     for (auto& m : chain.members) {
       auto& effect = effects[m.node.value];
@@ -74,7 +81,7 @@ std::string effectText(const Effect& e) {
     if (!text.empty()) text += "; ";
     return text + std::to_string(e.waiting) + of + "are unavailable";
   }
-  return text.empty() ? "all data available" : text + "; all data available";
+  return text.empty() ? e.availability : text + "; " + e.availability;
 }
 
 void addReplacement(HealthSentence& s, const HealthFacts& f, const NodeInfo& node,
@@ -118,10 +125,10 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
   auto& view = f.view;
   auto& registry = f.registry;
   auto store = registry.find(node.id);
-  if (effect.chains == 0 && node.role.duty == Duty::DRAINING) return;
+  if (effect.holdsNothing() && node.role.duty == Duty::DRAINING) return;
   uint64_t since = registry.nowMs() - registry.silentMs(node.id);
   HealthSentence s;
-  s.critical = effect.waiting != 0;
+  s.critical = effect.waiting != 0 || f.stripes.awaited.contains(node.id);
   s.effect = effectText(effect);
   if (store != nullptr && !store->broken.empty()) {
     s.code = "STORE_BROKEN";
@@ -150,7 +157,7 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
                  "; otherwise `dfs node remove " + node.name + "`";
     }
   }
-  if (effect.chains != 0) {
+  if (!effect.holdsNothing()) {
     addReplacement(s, f, node, effect.replacement);
   } else {
     s.doing = "other stores have its replicas; when it returns, it is used again";
@@ -166,7 +173,7 @@ void unheard(std::vector<HealthSentence>& all, const Effect& effect, const Store
   auto store = registry.find(node.id);
   if (store != nullptr && store->lastBeatMs != 0) {
     // Whoever restarts one store after the other waits for "ok" in between.
-    if (store->connected || effect.chains == 0) return;
+    if (store->connected || effect.holdsNothing()) return;
     all.push_back({false, "STORE_UNHEARD", node.name + " has disconnected", effectText(effect),
                    "it counts as down in a few seconds unless it reconnects", "wait",
                    store->lastBeatMs});
@@ -320,6 +327,7 @@ void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts) {
   auto effects = effectsOf(facts);
   for (auto& [id, node] : view.nodes) {
     auto& effect = effects[id.value];
+    effect.availability = facts.stripes.availability();
     auto presence = registry.presence(node);
     if (presence != Presence::ALIVE && waitsForItsDisk(all, effect, registry, node)) continue;
     // A person has said that it is lost: who waits for "ok" after changing a disk must not hear it before the copies are made.
@@ -337,6 +345,7 @@ void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts) {
         break;
     }
   }
+  stripeHealth(all, facts);
   bool none = view.chains.empty();
   if (pool.width() < pool.replicas() || none) {
     auto wanted = std::max<size_t>(pool.replicas(), none ? facts.options.nodesExpected : 0);

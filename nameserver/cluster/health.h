@@ -3,6 +3,7 @@
 
 #include "nameserver/cluster/pool.h"
 #include "nameserver/cluster/store_registry.h"
+#include "nameserver/cluster/stripe_survey.h"
 
 namespace dfs {
 
@@ -14,11 +15,16 @@ struct HealthFacts {
   const Moves& moves;
   const ClusterOptions& options;
   int64_t nowSec;  // of the clock on the wall
+  StripeSurvey stripes = {};
 };
 
 void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STORE_DOWN, STORE_EMPTY, STORE_DISK_OLDER, STORE_BROKEN, STORE_UNHEARD, STORE_SYNCING, STORE_FULL,
-// BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES.
+// BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES; and those of stripeHealth().
+
+void stripeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
+// STRIPES_UNAVAILABLE, COLD_BLOCKS_LOST, MANIFESTS_RECOVERING, STRIPES_DEGRADED, STRIPES_UNCHECKED,
+// FRAGMENTS_TOGETHER, FRAGMENTS_BAD.
 
 void upkeep(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STORE_IMPAIRED, STORES_APART, REPLICAS_TOGETHER, STORE_SLOW, CHAINS_SHORT, SCRUB_LATE; STORE_DRAINING, a notice while it gets on; and the notices STORE_DRAINED, STORE_FILLING,

@@ -31,6 +31,9 @@ std::set<NodeId> drainedStores(const View& view) {
   for (auto& [id, chain] : view.chains) {
     if (drained.empty()) break;
     for (auto& m : chain.members) drained.erase(m.node);
+    for (auto& stripe : chain.stripes) {
+      for (auto& m : stripe.members) drained.erase(m.node);
+    }
   }
   return drained;
 }
@@ -164,12 +167,14 @@ void apart(Sentences& all, const HealthFacts& f) {
       if (failure.suspicion.diskStalls || failures.at(other).suspicion.diskStalls) continue;
       auto &one = f.view.nodes.at(id), &two = f.view.nodes.at(other);
       if (std::pair(two.name, other) < std::pair(one.name, id)) continue;
-      all.push_back(
-          {false, "STORES_APART", one.name + " and " + two.name + " cannot reach each other",
-           "chains that contain both continue without one of them; all data available", doing,
-           "check the network between " + one.host + " and " + two.host +
-               ", and the addresses that they advertise",
-           sinceMs});
+      all.push_back({false, "STORES_APART",
+                     one.name + " and " + two.name + " cannot reach each other",
+                     std::string("chains that contain both continue without one of them; ") +
+                         f.stripes.availability(),
+                     doing,
+                     "check the network between " + one.host + " and " + two.host +
+                         ", and the addresses that they advertise",
+                     sinceMs});
     }
   }
 }
@@ -241,10 +246,11 @@ void upkeep(Sentences& all, const HealthFacts& f) {
                    wordsOf(lacking.work().why).advice, lacking.sinceMs()});
   }
   if (evening.work().chains != 0) {
-    all.push_back({false, "DATA_MOVING",
-                   "data moves to emptier stores, or to other hosts and zones", kAllCopies,
-                   std::to_string(evening.work().chains) + " chains are being moved",
-                   wordsOf(evening.work().why).advice, evening.sinceMs(), true});
+    all.push_back(
+        {false, "DATA_MOVING", "data moves to emptier stores, or to other hosts and zones",
+         kAllCopies,
+         std::to_string(evening.work().chains) + " " + unitsOf(evening.work()) + " are being moved",
+         wordsOf(evening.work().why).advice, evening.sinceMs(), true});
   }
 }
 

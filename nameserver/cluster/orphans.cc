@@ -41,6 +41,15 @@ Task<void> Reclaim::unnamedAt(NodeId node, std::vector<std::pair<BlockId, BlockI
   }
 }
 
+schema::Registry::Fate Reclaim::fateOf(BlockId block) {
+  using Fate = schema::Registry::Fate;
+  // Only named blocks are encoded, so it does not matter if this one is in a session's range.
+  if (state_.isUnnamed(block)) return Fate::FREED;
+  auto freed = state_.reclaims(BlockId(block.value - 1), 1);
+  if (!freed.empty() && freed[0].block == block) return Fate::FREED;
+  return state_.isKept(block) ? Fate::KEPT : Fate::NAMED;  // also one that was never handed out
+}
+
 Task<void> Reclaim::discard(Blocks blocks, bool kept) {
   Blocks orphans, old;
   for (auto block : blocks) {

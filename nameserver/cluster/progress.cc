@@ -28,7 +28,7 @@ std::string MoveProgress::text() const {
   if (work_.why == Obstacle::NONE) return text;
   return text +
          (stands() ? "; nothing moves: "
-                   : "; " + std::to_string(work_.stuck) + " chains cannot move: ") +
+                   : "; " + std::to_string(work_.stuck) + " " + unitsOf(work_) + " cannot move: ") +
          wordsOf(work_.why).reason;
 }
 
@@ -37,6 +37,12 @@ void Moves::see(const Healing& healing, uint64_t nowMs) {
   for (auto& [node, work] : healing.ofStore) ofStore[node].see(work, nowMs);
   lacking.see(healing.lacking, nowMs);
   evening.see(healing.evening, nowMs);
+  rebuilding.see(healing.rebuilding, nowMs);
+}
+
+const char* unitsOf(const Work& work) {
+  if (work.stripes == 0) return "chains";
+  return work.stripes == work.chains ? "stripes" : "chains and stripes";
 }
 
 ObstacleWords wordsOf(Obstacle obstacle) {
@@ -58,6 +64,12 @@ ObstacleWords wordsOf(Obstacle obstacle) {
               "start the stores that may have one; if they are gone for good: `dfs node remove`"};
     case Obstacle::OTHERS_AWAY:
       return {"another store is down", "start it, or wait until it is replaced"};
+    case Obstacle::FEW_HOSTS:
+      return {"no other host can take a fragment",
+              "add a store in place of the old one, or on a new host"};
+    case Obstacle::FEW_FRAGMENTS:
+      return {"too few fragments are within reach",
+              "start the stores that are down; if they are gone for good: `dfs lost ls`"};
     default:
       return {"", "wait"};
   }

@@ -29,10 +29,12 @@ class MoveProgress {
 struct Moves {
   // As in Healing.
   std::map<NodeId, MoveProgress> ofStore;
-  MoveProgress lacking, evening;
+  MoveProgress lacking, evening, rebuilding;
 
   void see(const Healing& healing, uint64_t nowMs);
 };
+
+const char* unitsOf(const Work& work);  // "chains", "stripes", or both
 
 struct ObstacleWords {
   const char* reason;

@@ -135,6 +135,12 @@ bool Reclaim::isShortOfSpace(NodeId node) {
   return store != nullptr && store->space.free < 2 * store->space.reserve;
 }
 
+bool Reclaim::isShortOfSpace(const ChainInfo& chain) {
+  auto isShort = [this](auto& member) { return this->isShortOfSpace(member.node); };
+  auto hasOne = [&](auto& of) { return std::ranges::any_of(of.members, isShort); };
+  return hasOne(chain) || std::ranges::any_of(chain.stripes, hasOne);
+}
+
 bool Reclaim::waitsForGrace() {
   // A large backlog is not read again before it is due.
   return inGrace_ > kRereadBlocksMax && registry_.nowMs() < walkEndedMs_ + kReclaimGraceMs &&
@@ -158,9 +164,7 @@ Reclaim::Blocks Reclaim::nextDue() {
   for (auto [block, stamp] : freed) {
     if (std::exchange(id, block.chain()) != block.chain()) {
       away = isAway(id);
-      urgent = view.chain(id) != nullptr &&
-               std::ranges::any_of(view.chain(id)->members,
-                                   [this](auto& member) { return isShortOfSpace(member.node); });
+      urgent = view.chain(id) != nullptr && isShortOfSpace(*view.chain(id));
     }
     if (away) continue;
     if (grace_.isOver(stamp) || urgent) {

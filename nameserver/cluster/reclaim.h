@@ -4,7 +4,7 @@
 //
 // Thread: the loop's. Owner: the cluster. Invariants:
 //   1. A freed block is deleted on the daemons when its ReclaimGrace is over; at once while a daemon
-//      of its chain has less than twice its reserve.
+//      of its chain or of its stripes has less than twice its reserve.
 //   2. It leaves `reclaim` when every member of its chain has deleted it that may serve without being brought up first. Who is away
 //      loses it when it is brought up.
 //   3. An orphan is deleted by a command that decides for itself; here candidates are passed on.
@@ -28,6 +28,7 @@ class Reclaim final {
   void pause(bool pause) { paused_ = pause; }
   bool isPaused() const { return paused_; }
   Task<void> discard(std::vector<BlockId> blocks, bool kept);  // as Admin.discard
+  schema::Registry::Fate fateOf(BlockId block);                // by what has been applied (Z7)
   uint64_t bytesJustDeleted();
   // An upper bound of the space that the stores have freed, but may not have reported.
 
@@ -47,6 +48,7 @@ class Reclaim final {
   bool waitsForGrace();
   Blocks nextDue();  // of one page; moves the cursor
   bool isShortOfSpace(NodeId node);
+  bool isShortOfSpace(const ChainInfo& chain);
   bool allHere(const ChainInfo& chain);
   bool isOut(const ChainMember&
                  member);  // it has to be brought up before it serves again, and is not there

@@ -70,6 +70,17 @@ bool noteReport(StoreLiveness& store, schema::Registration::Report::Reader told)
   return !store.faultyLinks.empty() || !before.empty() || diskChanged;
 }
 
+bool noteColdData(StoreLiveness& store, schema::Registration::Report::Reader told) {
+  // True: a write waits for the leader (Z9).
+  store.badFragments = told.getBadFragments();
+  if (told.hasFragments())
+    store.noteFragments(std::make_shared<FragmentBytes>(fromWire(told.getFragments())));
+  if (!told.hasStripes()) return false;
+  store.stripes = std::make_shared<StripeReports>(fromWire(told.getStripes()));
+  return std::ranges::any_of(*store.stripes,
+                             [](auto& one) { return !one.second.blockers.empty(); });
+}
+
 class RegistrationServer final : public schema::Registration::Server {
   // Dropped with the daemon's connection.
  public:
@@ -118,6 +129,7 @@ class RegistrationServer final : public schema::Registration::Server {
       store->broken = kj::mv(broken);
       if (params.hasBad()) noteBad(*store, params.getBad(), store->lastBeatMs);
       if (params.hasReport()) news = noteReport(*store, params.getReport()) || news;
+      if (params.hasReport()) news = noteColdData(*store, params.getReport()) || news;
       store->asks = kj::mv(asks);
       if (news) ends->publisher.trigger.fire();
       ends->publisher.checkFences();
@@ -161,6 +173,7 @@ class RegistryServer final : public schema::Registry::Server {
 
   kj::Promise<void> register_(RegisterContext context) override { return enroll(context); }
   kj::Promise<void> view(ViewContext context) override { return answerView(context); }
+  kj::Promise<void> blockFates(BlockFatesContext context) override { return answerFates(context); }
   kj::Promise<void> newStore(NewStoreContext context) override {
     auto params = context.getParams();
     context.getResults().setErr(mayBegin(params.getName(), params.getHost(), params.getWord()));
@@ -218,6 +231,9 @@ class RegistryServer final : public schema::Registry::Server {
       bool beforeLeap = params.getHeard().getLeap() < ends->state.moment().leap;
       disk.untouched = params.getUntouched() &&
                        !beforeLeap;  // others may have gone on without it in the lost history
+      disk.isBeforeLeap = beforeLeap;
+      if (params.hasFragments())
+        disk.fragments = std::make_shared<FragmentBytes>(fromWire(params.getFragments()));
       if (beforeLeap) {
         for (auto chain : params.getHolds()) disk.forgotten.insert(ChainId(chain));
       }
@@ -258,6 +274,28 @@ class RegistryServer final : public schema::Registry::Server {
         kj::heap<RegistrationServer>(kj::addRef(*leash_), enrolled.id, enrolled.registration));
   }
 
+  Errno refusalOfFates() {
+    KJ_IF_MAYBE(ends, leash_->ends()) return ends->reclaim.isPaused() ? Errno::AGAIN : Errno::OK;
+    return Errno::NOT_LEADER;
+  }
+
+  Task<void> answerFates(BlockFatesContext context) {
+    auto blocks = context.getParams().getBlocks();
+    auto results = context.getResults();
+    results.setErr(blocks.size() > kInventoryBlocksMax ? Errno::INVAL : refusalOfFates());
+    if (results.getErr() != Errno::OK) co_return;
+    auto confirmed = KJ_ASSERT_NONNULL(leash_->ends()).replicator.confirm();
+    co_await kj::mv(confirmed);
+    results.setErr(refusalOfFates());
+    if (results.getErr() != Errno::OK) co_return;
+    auto& ends = KJ_ASSERT_NONNULL(leash_->ends());
+    auto fates = results.initFates(blocks.size());
+    for (uint32_t i = 0; i < fates.size(); ++i)
+      fates.set(i, ends.reclaim.fateOf(BlockId(blocks[i])));
+    co_await ends.replicator.settled();  // covers all that was just read
+    results.setErr(refusalOfFates());
+  }
+
   kj::Promise<void> newer(uint64_t known) {
     KJ_IF_MAYBE(ends, leash_->ends()) {
       if (known != 0) return ends->publisher.viewAfter(known);
@@ -269,13 +307,14 @@ class RegistryServer final : public schema::Registry::Server {
     auto params = context.getParams();
     auto waited = newer(params.getKnown());
     auto base = params.getAcceptsDelta() ? kj::max(params.getKnown(), params.getBase()) : 0;
+    NodeId asker(params.getNode());
     context.releaseParams();
     co_await kj::mv(waited);
     auto turn = co_await leash_->viewAnswers.alone();
     auto results = context.getResults();
     KJ_IF_MAYBE(ends, leash_->ends()) {
       auto view = results.initView();
-      ends->publisher.write(base, Audience::STORE, view);
+      ends->publisher.write(base, Audience::STORE, view, asker);
       co_await ends->viewBudget.spend(kRecordsPerAnswer + view.getChains().size() +
                                       view.getNodes().size());
     } else {

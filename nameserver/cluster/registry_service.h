@@ -1,10 +1,11 @@
 #pragma once
-// The RPC face to storage daemons: register, beat, view.
+// The RPC face to storage daemons: register, beat, view, the fates of blocks.
 //
 // Thread: the loop's. Owner: the connections; it outlives the cluster, which it reaches through a
 // leash that is cut when the term ends. From then on it answers NOT_LEADER.
 
 #include "common/async/waiting.h"
+#include "nameserver/cluster/reclaim.h"
 #include "nameserver/cluster/store_admission.h"
 #include "nameserver/cluster/witnesses.h"
 
@@ -22,6 +23,7 @@ class Leash final : public kj::Refcounted {
     ClusterState& state;
     Witnesses& witnesses;
     WorkBudget& viewBudget;
+    Reclaim& reclaim;
   };
   Leash() = default;
   explicit Leash(Ends ends) : ends_(ends) {}

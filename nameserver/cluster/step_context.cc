@@ -1,14 +1,28 @@
 #include "nameserver/cluster/step_context.h"
 
+#include "common/cluster/moment.h"
 #include "common/cluster/versions.h"
+#include "nameserver/cluster/stripe_wire.h"
 
 #include <algorithm>
 
 namespace dfs {
 namespace {
 
-constexpr size_t kChainsPerCommand = 1000;  // some 150 bytes each: below kEntryBytesMax
-static_assert(kChainsPerCommand * 250 <= kEntryBytesMax);
+constexpr size_t kChainWireBytes = 250;  // without its stripes; usually some 150
+constexpr size_t kChainBytesPerCommand = 1000 * kChainWireBytes;
+static_assert(kChainBytesPerCommand <= kEntryBytesMax);
+
+std::vector<const ChainInfo*> chainsOfOneCommand(const std::vector<ChainInfo>& chains,
+                                                 size_t from) {
+  std::vector<const ChainInfo*> some;
+  for (size_t bytes = 0; from < chains.size(); ++from) {
+    bytes += kChainWireBytes + stripeWireBytes(chains[from]);
+    if (bytes > kChainBytesPerCommand && !some.empty()) break;
+    some.push_back(&chains[from]);
+  }
+  return some;
+}
 
 Task<Errno> proposeForErrno(Proposer& proposer, CommandMessage message) {
   auto outcome = co_await proposer.propose(kj::mv(message));
@@ -18,13 +32,15 @@ Task<Errno> proposeForErrno(Proposer& proposer, CommandMessage message) {
 }  // namespace
 
 Task<Errno> StepContext::putChains(std::vector<ChainInfo> chains, bool losesData) {
-  for (size_t from = 0; from < chains.size(); from += kChainsPerCommand) {
-    auto count = std::min(kChainsPerCommand, chains.size() - from);
+  for (size_t from = 0; from < chains.size();) {
+    auto some = chainsOfOneCommand(chains, from);
+    from += some.size();
     auto message = proposer.command();
     auto put = message->getRoot<schema::Command>().getDo().initPutChains();
     put.setLosesData(losesData);
-    auto list = put.initChains(static_cast<uint32_t>(count));
-    for (uint32_t i = 0; i < count; ++i) toWire(chains[from + i], list[i]);
+    auto list = put.initChains(static_cast<uint32_t>(some.size()));
+    for (uint32_t i = 0; i < list.size(); ++i) toWire(*some[i], list[i]);
+    setStripes(put, some);
     auto err = co_await proposeForErrno(proposer, kj::mv(message));
     if (err != Errno::OK) co_return err;
     publisher.refresh();
@@ -44,6 +60,18 @@ Task<Errno> StepContext::putPoolSettings(uint8_t replicas, bool useClasses) {
   put.setReplicas(replicas);
   put.setUseClasses(useClasses);
   return proposeForErrno(proposer, kj::mv(message));
+}
+
+Task<Errno> StepContext::raiseFormat(uint32_t format) {
+  auto message = proposer.command();
+  message->getRoot<schema::Command>().getDo().setRaiseFormat(format);
+  return proposeForErrno(proposer, kj::mv(message));
+}
+
+ChainInfo StepContext::foundChain(ChainId id, NodeId finder) {
+  // Its pool is not known, but no file has its blocks.
+  auto epoch = firstAfter(leapOf(view.version, kVersionBits), kVersionBits);
+  return {id, epoch, publisher.pools().replicas(), {{finder, MemberState::LAST_SERVING, 0}}};
 }
 
 StorageClass StepContext::classToRecord(StorageClass recorded, StorageClass reported) const {

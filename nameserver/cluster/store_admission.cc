@@ -1,6 +1,8 @@
 #include "nameserver/cluster/store_admission.h"
 
+#include "common/cluster/versions.h"
 #include "nameserver/cluster/admin_plan.h"
+#include "nameserver/cluster/stripe_condition.h"
 
 namespace dfs {
 namespace {
@@ -74,6 +76,12 @@ void StoreAdmission::validate(PendingRegistration& pending) {
   if (std::ranges::any_of(queue_, [&](auto& other) { return outranks(other, pending); }))
     return refuse(pending, Errno::STALE,
                   "a newer registration of this store came at the same time");
+  if (pending.disk.fragments == nullptr && supports(c_.view.format, Feature::COLD_DATA) &&
+      hasStripes(c_.view)) {
+    return refuse(pending, Errno::REFUSED,
+                  "this cluster has cold data, which " + node.name +
+                      " is too old to handle: install the newer dfs-storaged");
+  }
   auto known = byUuid(c_.view, node.uuid);
   if (known == nullptr && c_.view.nodes.size() >= kStoresMax) {
     return refuse(pending, Errno::INVAL,
@@ -201,6 +209,7 @@ void StoreAdmission::noteDisk(NodeId node, const DiskReport& disk) {
   auto& store = c_.registry.liveness(node);
   store.canCompare = !disk.saw.empty();
   store.counting = disk.reports;
+  if (disk.fragments != nullptr) store.noteFragments(disk.fragments);
   if (!disk.untouched) return;
   for (auto& chain : chainsWaitingFor(c_.view, node)) store.untouched.insert(chain.id);
 }

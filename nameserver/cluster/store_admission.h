@@ -21,6 +21,8 @@ struct DiskReport {
   bool reports = false;  // its beats will tell what it holds
   std::set<ChainId> forgotten;
   // What it has of these is from before the last leap, and was not compared since (H6).
+  bool isBeforeLeap = false;
+  std::shared_ptr<const FragmentBytes> fragments;  // null: it knows no cold blocks
 
   bool olderThan(uint64_t incarnation) const {  // than the disk on which that one has started
     return !saw.empty() && saw[0] < incarnation &&

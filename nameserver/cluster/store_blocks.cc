@@ -42,6 +42,8 @@ Task<Outcome<StoredExtents>> askExtents(Env& env, Cluster& cluster, ChainReplica
   for (auto one : told) {
     extents.push_back({blocks[extents.size()], one.getEpoch(), one.getVersion(), one.getLength()});
     if (one.getTellsHoles()) extents.back().holes = HoleMap::decode(one.getHoles());
+    extents.back().code = fromWire(one.getCode());
+    extents.back().isLost = one.getIsLost();
   }
   co_return kj::mv(extents);
 }
@@ -79,6 +81,31 @@ Task<Errno> trimBlock(Env& env, Cluster& cluster, ChainReplica head, StoredExten
   KJ_IF_MAYBE(e, tried.failure) co_return errorOfBlockCall(*e);
   auto err = KJ_ASSERT_NONNULL(tried.value).getErr();
   co_return err == Errno::WRONG_EPOCH ? Errno::AGAIN : err;
+}
+
+Task<Outcome<ConversionAnswer>> askConversions(Env& env, Cluster& cluster, ChainReplica head,
+                                               BlockId above, BlockId upTo, StoredExtents wanted) {
+  using Answer = capnp::Response<schema::NodeControl::ConvertResults>;
+  auto control = cluster.control(head.node);
+  if (control == nullptr) co_return Errno::AGAIN;
+  auto request = KJ_ASSERT_NONNULL(control).convertRequest();
+  request.setChainEpoch(head.epoch);
+  request.setAbove(above.value);
+  request.setUpTo(upTo.value);
+  auto list = request.initConversions(wanted.size());
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setBlock(wanted[i].block.value);
+    list[i].setEpoch(wanted[i].epoch);
+    list[i].setVersion(wanted[i].version);
+    if (wanted[i].code) toWire(wanted[i].code, list[i].initCode());
+  }
+  auto tried = co_await attempt(withTimeout<Answer>(env, kBlockCallMs, request.send()));
+  KJ_IF_MAYBE(e, tried.failure) co_return errorOfBlockCall(*e);
+  auto& answer = KJ_ASSERT_NONNULL(tried.value);
+  if (answer.getErr() != Errno::OK) co_return Errno::AGAIN;
+  ConversionAnswer result{.lastFailure = answer.getLastFailure()};
+  for (auto block : answer.getUnsuitable()) result.unsuitable.emplace_back(block);
+  co_return kj::mv(result);
 }
 
 }  // namespace dfs

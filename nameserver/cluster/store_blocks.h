@@ -28,6 +28,8 @@ struct StoredExtent {
   uint64_t epoch = 0, version = 0;  // of its last update
   uint32_t length = 0;              // 0: it is not there
   std::optional<HoleMap> holes = {};  // none: it is not there, or the store is too old to tell
+  ErasureCode code = {};              // none: it has replicas
+  bool isLost = false;  // only from the head: it is cold, and a part cannot be decoded
 };
 using StoredExtents = std::vector<StoredExtent>;
 
@@ -45,5 +47,13 @@ Task<Inventory> askInventory(Env& env, kj::Maybe<schema::NodeControl::Client> st
 
 Task<Errno> trimBlock(Env& env, Cluster& cluster, ChainReplica head, StoredExtent to);
 // As NodeControl.trim.
+
+struct ConversionAnswer {
+  std::vector<BlockId> unsuitable = {};
+  Errno lastFailure = Errno::OK;
+};
+Task<Outcome<ConversionAnswer>> askConversions(Env& env, Cluster& cluster, ChainReplica head,
+                                               BlockId above, BlockId upTo, StoredExtents wanted);
+// As NodeControl.convert. Each extent is as the head told it, but with the code that it is to have.
 
 }  // namespace dfs

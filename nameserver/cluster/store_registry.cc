@@ -14,6 +14,12 @@ constexpr uint64_t kLeaderDiscoveryMs = 1'500;
 
 }  // namespace
 
+void StoreLiveness::noteFragments(std::shared_ptr<const FragmentBytes> told) {
+  fragments = kj::mv(told);
+  fragmentBytes = 0;
+  for (auto& [place, bytes] : *fragments) fragmentBytes += bytes;
+}
+
 StoreRegistry::StoreRegistry(Clock& clock, const ClusterOptions& options)
     : clock_(clock),
       replaceAfterMs_(options.replaceAfterMs),
@@ -100,6 +106,9 @@ StoreSummaries StoreRegistry::summaries(const View& view) const {
     summary.counted = !store->counting;
     summary.room = store->space.usable();
     summary.held = store->held;
+    summary.fragments = store->fragments;
+    summary.fragmentBytes = store->fragmentBytes;
+    summary.stripes = store->stripes;
     for (auto& [block, lost] : store->bad) {
       if (!lost) summary.bad.insert(block.chain());  // no member needs to stay for a lost one
     }

@@ -79,6 +79,12 @@ struct StoreLiveness {
   uint64_t fullSinceMs = 0;
   uint64_t olderDiskMs = 0;  // when it was last refused for an older disk
   kj::Maybe<schema::NodeControl::Client> control;
+  std::shared_ptr<const FragmentBytes> fragments;  // these three as in StoreSummary
+  uint64_t fragmentBytes = 0;
+  std::shared_ptr<const StripeReports> stripes;
+  uint32_t badFragments = 0;
+
+  void noteFragments(std::shared_ptr<const FragmentBytes> told);
 };
 
 class StoreRegistry {

@@ -6,6 +6,8 @@
 #include "nameserver/cluster/held_bytes.h"
 #include "nameserver/cluster/suspicion.h"
 
+#include <memory>
+
 namespace dfs {
 
 struct StoreSummary {
@@ -19,6 +21,10 @@ struct StoreSummary {
   std::map<NodeId, bool> apart = {};
   // Stores that it does not reach, or they it; whether for as long as makes a store lost.
   Suspicion suspicion = {};
+  std::shared_ptr<const FragmentBytes> fragments = {};  // null: not known
+  uint64_t fragmentBytes = 0;                           // their sum; not in `held`
+  std::shared_ptr<const StripeReports> stripes = {};    // of the chains that it heads, or null
+  int64_t fragmentBytesComing = 0;  // less those that leave; set from a plan of the stripes
 
   uint64_t heldOf(ChainId chain) const { return held.of(chain); }
 };

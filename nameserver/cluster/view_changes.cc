@@ -1,5 +1,7 @@
 #include "nameserver/cluster/view_changes.h"
 
+#include "nameserver/cluster/stripe_wire.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -20,13 +22,23 @@ template <typename Map> auto differingKeys(const Map& a, const Map& b) {
   return keys;
 }
 
-void writeFor(Audience audience, const View& view, schema::View::Builder b) {
+bool hasStripesFor(NodeId store, const ChainInfo& chain) {
+  return !chain.stripes.empty() && chain.stateOf(store) != nullptr;
+}
+
+void writeFor(Audience audience, NodeId store, const View& view, schema::View::Builder b) {
   auto roster = view.roster;
   std::erase_if(roster.machines, [audience](auto& one) {  // nobody dials a client
     return audience == Audience::CLIENT && one.second.role != Role::SERVER &&
            one.second.role != Role::REVOKED;
   });
   toWire(view, roster, b);
+  if (!store) return;
+  std::vector<const ChainInfo*> own;
+  for (auto& [id, chain] : view.chains) {
+    if (hasStripesFor(store, chain)) own.push_back(&chain);
+  }
+  setStripes(b, own);
 }
 
 }  // namespace
@@ -45,18 +57,18 @@ bool ViewChanges::advance(View& view, View next) {
   return !change.nodes.empty() || !change.chains.empty();
 }
 
-void ViewChanges::write(const View& view, uint64_t base, Audience audience,
-                        schema::View::Builder b) const {
+void ViewChanges::write(const View& view, uint64_t base, Audience audience, schema::View::Builder b,
+                        NodeId store) const {
   auto change = std::ranges::find(changes_, base, &Change::base);
   bool isKept = base != 0 && (change != changes_.end() || base == view.version);
-  if (!isKept) return writeFor(audience, view, b);
+  if (!isKept) return writeFor(audience, store, view, b);
   std::vector<ChainId> chains;
   View delta{view.version, view.cluster, {}, {}, {}, {}};
   kj::Vector<uint32_t> removedNodes;
   kj::Vector<uint64_t> endedSessions;
   for (; change != changes_.end(); ++change) {
     chains.insert(chains.end(), change->chains.begin(), change->chains.end());
-    if (chains.size() > view.chains.size()) return writeFor(audience, view, b);
+    if (chains.size() > view.chains.size()) return writeFor(audience, store, view, b);
     for (auto id : change->nodes) {
       if (auto* node = view.node(id)) {
         delta.nodes.try_emplace(id, *node);
@@ -74,10 +86,16 @@ void ViewChanges::write(const View& view, uint64_t base, Audience audience,
     if (change->roster) delta.roster = view.roster;
   }
   delta.format = view.format;
-  writeFor(audience, delta, b);
+  writeFor(audience, store, delta, b);
   std::ranges::sort(chains);
   auto list = b.initChains(std::unique(chains.begin(), chains.end()) - chains.begin());
-  for (uint32_t i = 0; i < list.size(); ++i) toWire(view.chains.at(chains[i]), list[i]);
+  std::vector<const ChainInfo*> own;
+  for (uint32_t i = 0; i < list.size(); ++i) {
+    auto& chain = view.chains.at(chains[i]);
+    toWire(chain, list[i]);
+    if (hasStripesFor(store, chain)) own.push_back(&chain);
+  }
+  setStripes(b, own);
   b.setBase(base);
   b.setRemovedNodes(removedNodes.asPtr());
   b.setEndedSessions(endedSessions.asPtr());

@@ -15,9 +15,10 @@ class ViewChanges {
  public:
   bool advance(View& view, View next);
   // `next` may lack chains that are unchanged. True: stores or chains differ.
-  void write(const View& view, uint64_t base, Audience audience, schema::View::Builder b) const;
+  void write(const View& view, uint64_t base, Audience audience, schema::View::Builder b,
+             NodeId store = {}) const;
   // A delta from that version, or the whole view if it is not kept. REQUIRES: `view` has
-  // changed only by advance().
+  // changed only by advance(). `store` also gets the stripes of its chains.
 
  private:
   struct Change {

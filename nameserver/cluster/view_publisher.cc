@@ -21,9 +21,9 @@ const Pools& ViewPublisher::pools() {
   return *pools_;
 }
 
-void ViewPublisher::write(uint64_t base, Audience audience, schema::View::Builder b) {
+void ViewPublisher::write(uint64_t base, Audience audience, schema::View::Builder b, NodeId store) {
   refresh();
-  changes_.write(view_, base, audience, b);
+  changes_.write(view_, base, audience, b, store);
 }
 
 kj::Promise<void> ViewPublisher::viewAfter(uint64_t version) {

@@ -26,7 +26,7 @@ class ViewPublisher {
   refresh();  // from the replicated state; schedules a step if stores, chains or pools have changed
 
   // These refresh first, and are as in Cluster.
-  void write(uint64_t base, Audience audience, schema::View::Builder b);
+  void write(uint64_t base, Audience audience, schema::View::Builder b, NodeId store = {});
   kj::Promise<void> viewAfter(uint64_t version);
   kj::Promise<void> settled(uint64_t version);
   std::string unsettledBecause(uint64_t version);

@@ -5,6 +5,7 @@
 #include "common/cluster/versions.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/stored_versions.h"
+#include "nameserver/meta/stripe_limits.h"
 
 #include <set>
 
@@ -48,6 +49,21 @@ bool wellFormed(Store& store, schema::Chain::Reader r) {
   return true;
 }
 
+bool addStripe(Store& store, schema::Stripe::Reader r, std::map<uint32_t, ChainInfo>& chains) {
+  // False: it is malformed.
+  auto found = chains.find(r.getChain());
+  if (found == chains.end() || r.getMembers().size() > kStripeMembersMax) return false;
+  auto& chain = found->second;
+  auto stripe = fromWire(r);
+  if (!stripe.isValid() || chain.stripe(stripe.code) != nullptr) return false;
+  if (stripe.manifestsLostAt > chain.epoch) return false;
+  for (auto& m : stripe.members) {
+    if (!store.has(Table::NODE, key(m.node.value))) return false;
+  }
+  chain.stripes.push_back(kj::mv(stripe));
+  return true;
+}
+
 }  // namespace
 
 Errno applyPutNode(Context& c, schema::Node::Reader r, Answer& out) {
@@ -78,12 +94,17 @@ Errno applyPutChains(Context& c, schema::PutChains::Reader r) {
   if (r.getChains().size() == 0 && r.getReplicas() == 0 && !usesClasses) return Errno::INVAL;
   if (r.getChains().size() > kChainsPerPutMax || r.getReplicas() > kReplicasMax)
     return Errno::INVAL;
-  std::set<uint32_t> ids;
+  std::map<uint32_t, ChainInfo> chains;
   for (auto chain : r.getChains()) {
     if (!wellFormed(c.store, chain)) return Errno::INVAL;
     if (hasPools && !StoragePolicy{chain.getPoolClass(), chain.getPoolReplicas()}.isValid())
       return Errno::INVAL;
-    if (!ids.insert(chain.getId()).second) return Errno::INVAL;
+    if (!chains.emplace(chain.getId(), fromWire(chain)).second) return Errno::INVAL;
+  }
+  if (c.store.supports(Feature::COLD_DATA)) {
+    for (auto stripe : r.getStripes()) {
+      if (!addStripe(c.store, stripe, chains)) return Errno::INVAL;
+    }
   }
   for (auto chain : r.getChains()) {
     KJ_IF_MAYBE(value, c.store.get(Table::CHAIN, key(chain.getId()))) {
@@ -93,7 +114,7 @@ Errno applyPutChains(Context& c, schema::PutChains::Reader r) {
   }
 
   for (auto wire : r.getChains()) {
-    auto chain = fromWire(wire);
+    auto& chain = chains.at(wire.getId());
     if (!hasPools) chain.pool = {};
     c.store.put(Table::CHAIN, key(chain.id.value), encodeChain(chain));
   }

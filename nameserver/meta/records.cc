@@ -14,9 +14,28 @@ constexpr uint8_t kNodeWithRole = 2;
 constexpr uint8_t kNodeWithMachine = 3;
 constexpr uint8_t kNodeWithClass = 4;
 constexpr uint8_t kChainWithPool = 2;
+constexpr uint8_t kChainWithStripes = 3;
 constexpr uint8_t kSessionWithMachine = 2;
 constexpr uint8_t kWithPast = 2;  // of inodes and entries
 constexpr uint8_t kWithGrace = 3;
+
+void writeStripe(Writer& w, const Stripe& stripe) {
+  w.u8(stripe.code.data).u8(stripe.code.parity).u8(stripe.isClosed ? 1 : 0);
+  w.u64(stripe.manifestsLostAt).u8(static_cast<uint8_t>(stripe.members.size()));
+  for (auto& m : stripe.members)
+    w.u32(static_cast<uint32_t>(m.node.value)).u8(m.position).u8(m.isStale ? 1 : 0);
+}
+
+Stripe readStripe(Reader& r) {
+  Stripe stripe{.code = {r.u8(), r.u8()}, .isClosed = r.u8() != 0, .manifestsLostAt = r.u64()};
+  KJ_REQUIRE(stripe.code.isValid(), "a stripe has an unknown code");
+  stripe.members.resize(r.u8());
+  for (auto& m : stripe.members) {
+    m = {NodeId(r.u32()), r.u8(), r.u8() != 0};
+    KJ_REQUIRE(m.position < stripe.code.width(), "a stripe has a position outside its code");
+  }
+  return stripe;
+}
 
 }  // namespace
 
@@ -374,19 +393,22 @@ NodeInfo decodeNode(NodeId id, Bytes value) {
 }
 
 RecordBytes encodeChain(const ChainInfo& chain) {
-  bool hasPool = chain.pool != PoolId();
-  Writer w(hasPool ? kChainWithPool : kVersion);
+  bool hasStripes = !chain.stripes.empty();
+  bool hasPool = hasStripes || chain.pool != PoolId();
+  Writer w(hasStripes ? kChainWithStripes : hasPool ? kChainWithPool : kVersion);
   w.u64(chain.epoch).u8(chain.replicas).u16(static_cast<uint16_t>(chain.members.size()));
   for (auto& m : chain.members) {
     w.u32(static_cast<uint32_t>(m.node.value)).u16(static_cast<uint16_t>(m.state));
     w.u64(m.servedFrom);
   }
   if (hasPool) w.u8(static_cast<uint8_t>(chain.pool.storageClass)).u8(chain.pool.replicas);
+  if (hasStripes) w.u8(static_cast<uint8_t>(chain.stripes.size()));
+  for (auto& stripe : chain.stripes) writeStripe(w, stripe);
   return w.done();
 }
 
 ChainInfo decodeChain(ChainId id, Bytes value) {
-  Reader r(value, kChainWithPool);
+  Reader r(value, kChainWithStripes);
   ChainInfo chain;
   chain.id = id;
   chain.epoch = r.u64();
@@ -395,6 +417,8 @@ ChainInfo decodeChain(ChainId id, Bytes value) {
   for (uint16_t i = 0; i < members; ++i)
     chain.members.push_back({NodeId(r.u32()), static_cast<MemberState>(r.u16()), r.u64()});
   if (value[0] >= kChainWithPool) chain.pool = {static_cast<StorageClass>(r.u8()), r.u8()};
+  if (value[0] >= kChainWithStripes) chain.stripes.resize(r.u8());
+  for (auto& stripe : chain.stripes) stripe = readStripe(r);
   r.end();
   return chain;
 }

@@ -152,6 +152,13 @@ TEST(Records, NodesAndChainsComeBackAsTheyWere) {
             "020200000000000000030100040000000100"
             "05000000000000000103");
   EXPECT_EQ(decodeChain(ChainId(1), Bytes(bytes.data(), bytes.size())), chain);
+  chain.stripes = {{{4, 2}, {{NodeId(6), 5, true}, {NodeId(7), 0}}, true, 2}};
+  bytes = encodeChain(chain);
+  EXPECT_EQ(hex(bytes),
+            "030200000000000000030100040000000100"
+            "05000000000000000103"
+            "01040201020000000000000002060000000501070000000000");
+  EXPECT_EQ(decodeChain(ChainId(1), Bytes(bytes.data(), bytes.size())), chain);
   node.storageClass = StorageClass::HDD;
   bytes = encodeNode(node);
   EXPECT_EQ(hex(bytes),

@@ -42,7 +42,9 @@ Task<Outcome<BlockPiece>> BlockReader::read(BlockId block, uint32_t offset, uint
 
 Task<Errno> BlockReader::verify(BlockId block, UnitSet skipped) {
   co_await parts_.index.prefetch(block);
-  auto length = parts_.index.peek(block).orDefault(BlockRecord()).length;
+  auto record = parts_.index.peek(block).orDefault(BlockRecord());
+  if (isCold(block, record)) co_return Errno::OK;  // it is all in the index
+  auto length = record.length;
   BlockSpan span{0, kReadBytesMax};
   do {
     auto piece = co_await readStable(block, span, skipped, From::DISK);
@@ -62,6 +64,7 @@ Task<Outcome<BlockPiece>> BlockReader::readStable(BlockId block, BlockSpan span,
     auto found = co_await parts_.index.fetch(block, unitsTouchedBy(span), sumsFrom);
     if (found.record == nullptr) co_return Errno::NO_BLOCK;
     auto& record = KJ_ASSERT_NONNULL(found.record);
+    if (isCold(block, record)) co_return Errno::NOT_SUP;
     KJ_IF_MAYBE(before, tried) {
       if (before->at == record.at && before->layout == record.layout &&
           before->doubtful == record.doubtful)

@@ -24,6 +24,7 @@
 #include "common/base/env.h"
 #include "common/base/limits.h"
 #include "common/base/unit_set.h"
+#include "common/cluster/moment.h"
 
 #include <kj/array.h>
 #include <kj/async.h>
@@ -54,7 +55,20 @@ struct StoredBlock {
   // is served (B4). accept() ends that.
   uint32_t length = 0;  // bytes up to the end of the last unit part that was written
   RequestId request;    // of the last update
+  std::string label = {};
+  // As in manifest.h: a cold block has its Manifest here, and no bytes; a fragment its FragmentLabel. Others have none.
 };
+
+inline constexpr BlockId kLastBlock{firstAfter(kLeapsMax + 1, 64) - 1};
+// No chain has higher ids. Those are the keys of fragments (Z2), which are stored like blocks.
+
+constexpr bool isFragmentKey(BlockId id) {
+  return id > kLastBlock;
+}
+
+inline bool isCold(BlockId block, const StoredBlock& stored) {
+  return !stored.label.empty() && !isFragmentKey(block);
+}
 
 struct BlockWrite {
   BlockId block;
@@ -75,6 +89,7 @@ struct BlockWrite {
   BlockId base = {};  // REQUIRES: it is of the same chain; `block` does not exist
   BlockSpan hole = {};
   BlockSpan allocate = {};
+  std::string label = {};  // empty: it stays. REQUIRES: an update of a cold block changes no byte
 };
 
 struct SharedUnits {
@@ -110,6 +125,11 @@ struct StoreCondition {
 
 inline constexpr const char* kLostUpdatesFile =
     "lost-updates";  // while it exists, hasLostUpdates holds at each start
+
+struct InstallOptions {
+  std::string label = {};
+  uint64_t loanBytes = 0;  // that it may take of the reserve; half of that at most
+};
 
 class BlockInstall {
   // A whole block that arrives in pieces and replaces what is here when it is finished; dropped
@@ -153,11 +173,13 @@ class BlockStore {
   // A doubtful block has been compared, or there is nobody to compare with: sums are made anew from
   // what lies there. The caller keeps the block's turn until it resolves; dropping it stops nothing.
   virtual kj::Promise<Outcome<BlockPiece>> read(BlockId block, uint32_t offset, uint32_t bytes) = 0;
-  // NO_BLOCK, CORRUPT (also where the disk cannot read it), IO. Shorter than asked at `length`.
+  // NO_BLOCK, CORRUPT (also where the disk cannot read it), IO. Shorter than asked at `length`. NOT_SUP: it is cold.
   virtual Outcome<kj::Array<kj::byte>> filled(BlockId block) = 0;
   // One bit for each unit of a block, lowest first: whether it holds more than zeros. NO_BLOCK, IO.
   virtual UnitSet allocated(BlockId block) = 0;
   // The units that have space: written or preallocated, shared or not. Cheap.
+  virtual UnitSet preallocated(BlockId block) = 0;  // those of them that were never written
+
   virtual UnitSet lost(BlockId block) = 0;  // the units with kLostSum
   virtual kj::Promise<std::vector<SharedUnits>> sharing(BlockId block) = 0;
   // A selection of the blocks with which it shares units. Each unit that it shares with a lower id is
@@ -174,7 +196,8 @@ class BlockStore {
   virtual bool unsynced(BlockId block) = 0;
   // There is an update of it that no sync() has covered (C9: another session's unit is synced
   // before it is served).
-  virtual kj::Promise<Outcome<kj::Own<BlockInstall>>> install(BlockId block, uint32_t length) = 0;
+  virtual kj::Promise<Outcome<kj::Own<BlockInstall>>> install(BlockId block, uint32_t length,
+                                                              InstallOptions options = {}) = 0;
   // NO_SPACE.
   virtual kj::Promise<Errno> erase(BlockId block) = 0;
   // OK too if there is none. Its space is free again after the next checkpoint of the index, which
@@ -182,14 +205,14 @@ class BlockStore {
   virtual kj::Promise<void> awaitNeededSpace() { return kj::READY_NOW; }
   // Resolves when what was erased so far is free; at once if there is plenty of room without it.
   virtual std::vector<BlockId> list(BlockId above, uint32_t blocksMax) = 0;
-  // In order; all chains.
+  // In order; all chains, and then the keys of fragments.
   virtual std::vector<BlockId> uncertain() = 0;
   // Those that are uncommitted or doubtful: after a start, what replica/ has to look at.
   virtual kj::Promise<std::vector<uint64_t>> sums(BlockId block, uint32_t firstUnit,
                                                   uint32_t count) = 0;
   // As stored: of whole units, padded with zeros. 0: a hole. Where they cannot be read, one that nothing matches.
   virtual uint64_t digest(BlockId block) = 0;
-  // Of its sums and length: equal for equal bytes.
+  // Of its sums and length: equal for equal bytes. Of a cold block, the id of its manifest.
   virtual kj::Promise<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits) = 0;
   // Of the parts of the next smaller size in kRangeBits that have blocks. Equal at two stores if these are committed and equal there.
   // NOT_SUP: not before the conversion has ended. INVAL: that is no range with parts.

@@ -74,6 +74,7 @@ Task<Errno> BlockUpdater::apply(BlockWrite write) {
   if (parts_.health.failed()) co_return Errno::IO;
   Update update(parts_, write);
   update.sums = kj::mv(source.sums);
+  KJ_REQUIRE(!isCold(update.source, update.record) || sumsNeededBy(write).none());
   if (!parts_.room.unreserve(write.block) && !parts_.room.fits(bytesWanted(update)))
     co_return Errno::NO_SPACE;
   if (update.isCopy()) {
@@ -189,6 +190,7 @@ Intent BlockUpdater::intentOf(Update& update) {
   record.at = update.write.at;
   record.committed = false;
   record.request = update.write.request;
+  if (!update.write.label.empty()) record.label = update.write.label;
   record.preallocated = record.preallocated || update.preallocated.any();
   record.layout = record.layout.only(update.kept() & ~units.set() & ~update.preallocated);
   record.layout.add(update.direct);

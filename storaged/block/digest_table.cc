@@ -1,6 +1,7 @@
 #include "storaged/block/digest_table.h"
 
 #include "common/base/checksum.h"
+#include "storaged/block/manifest.h"
 
 namespace dfs::block {
 namespace {
@@ -19,8 +20,9 @@ uint64_t decodeDigest(Bytes bytes) {
 
 void DigestTable::toggle(BlockId block, const BlockRecord& record) {
   if (!record.sums) return;
+  auto contents = isCold(block, record) ? Manifest::idOf(record.label) : record.sums->digest;
   const uint64_t state[] = {block.value, record.at.epoch, record.at.version, record.length,
-                            record.sums->digest};
+                            contents};
   pending_[rangeOf(block, kRangeBits.back())] ^=
       checksum(kj::arrayPtr(state, std::size(state)).asBytes());
 }

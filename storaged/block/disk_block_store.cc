@@ -1,6 +1,7 @@
 #include "storaged/block/disk_block_store.h"
 
 #include "storaged/block/disk_install.h"
+#include "storaged/block/manifest.h"
 #include "storaged/block/sharing.h"
 #include "storaged/block/startup_scan.h"
 
@@ -55,12 +56,28 @@ kj::Promise<void> DiskBlockStore::accept(BlockId block) {
 Outcome<kj::Array<kj::byte>> DiskBlockStore::filled(BlockId block) {
   if (parts_.health.failed()) return Errno::IO;
   if (find(block) == nullptr) return Errno::NO_BLOCK;
+  if (auto manifest = manifestOf(*this, block)) return toBitmap(manifest->filled);
   auto sums = sumsEntryOf(block);
   return toBitmap(sums.data | sums.lost);
 }
 
 UnitSet DiskBlockStore::allocated(BlockId block) {
-  return index().find(block).orDefault(BlockRecord()).layout.units();
+  auto record = index().find(block).orDefault(BlockRecord());
+  return isCold(block, record) ? Manifest::decode(record.label).value().allocated
+                               : record.layout.units();
+}
+
+UnitSet DiskBlockStore::preallocated(BlockId block) {
+  auto record = index().find(block).orDefault(BlockRecord());
+  if (!record.preallocated) return {};
+  auto sums = index().describeSums(block, record);
+  return record.layout.units() & ~sums.data & ~sums.zeros;
+}
+
+uint64_t DiskBlockStore::digest(BlockId block) {
+  auto record = index().peek(block).orDefault(BlockRecord());
+  return isCold(block, record) ? Manifest::idOf(record.label)
+                               : index().describeSums(block, record).digest;
 }
 
 kj::Promise<std::vector<SharedUnits>> DiskBlockStore::sharing(BlockId block) {
@@ -76,15 +93,22 @@ uint64_t DiskBlockStore::position(BlockId block) {
   return slots.empty() ? 0 : slots.front();
 }
 
-kj::Promise<Outcome<kj::Own<BlockInstall>>> DiskBlockStore::install(BlockId block,
-                                                                    uint32_t length) {
+kj::Promise<Outcome<kj::Own<BlockInstall>>> DiskBlockStore::install(BlockId block, uint32_t length,
+                                                                    InstallOptions options) {
   using Result = Outcome<kj::Own<BlockInstall>>;
   if (parts_.health.failed()) return Result(Errno::IO);
   if (length > kBlockBytes) return Result(Errno::INVAL);
+  // A manifest needs next to no room. That of the replicas that replace one was reserved (Z6), but
+  // others may have taken it since.
+  auto replaced = parts_.index.peek(block);
+  if (!isFragmentKey(block) &&
+      !(options.label.empty() && replaced.orDefault(BlockRecord()).label.empty()))
+    options.loanBytes = UINT64_MAX;
   // A new block needs room in the index. Each piece asks for its own.
-  if (parts_.index.peek(block) == nullptr && !parts_.room.fits(kUnitBytes))
+  if (replaced == nullptr && !parts_.room.fits(kUnitBytes, options.loanBytes))
     return Result(Errno::NO_SPACE);
-  return Result(kj::heap<DiskInstall>(parts_, journal_, reader_, locks_, block, length));
+  return Result(
+      kj::heap<DiskInstall>(parts_, journal_, reader_, locks_, block, length, kj::mv(options)));
 }
 
 kj::Promise<std::vector<uint64_t>> DiskBlockStore::sums(BlockId block, uint32_t firstUnit,

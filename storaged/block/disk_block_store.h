@@ -34,6 +34,7 @@ class DiskBlockStore final : public BlockStore {
   }
   Outcome<kj::Array<kj::byte>> filled(BlockId block) override;
   UnitSet allocated(BlockId block) override;
+  UnitSet preallocated(BlockId block) override;
   UnitSet lost(BlockId block) override { return sumsEntryOf(block).lost; }
   kj::Promise<std::vector<SharedUnits>> sharing(BlockId block) override;
   kj::Promise<std::vector<SharedUnits>> sharers(BlockId block) override;
@@ -42,7 +43,8 @@ class DiskBlockStore final : public BlockStore {
   void convertFormat() override { converter_.allow(); }
   kj::Promise<Errno> sync() override { return journal_.sync(); }
   bool unsynced(BlockId block) override { return journal_.isUnsynced(block); }
-  kj::Promise<Outcome<kj::Own<BlockInstall>>> install(BlockId block, uint32_t length) override;
+  kj::Promise<Outcome<kj::Own<BlockInstall>>> install(BlockId block, uint32_t length,
+                                                      InstallOptions options) override;
   kj::Promise<Errno> erase(BlockId block) override { return updater_.erase(block); }
   kj::Promise<void> awaitNeededSpace() override { return checkpointer_.awaitNeededSpace(); }
   std::vector<BlockId> list(BlockId above, uint32_t blocksMax) override {
@@ -51,7 +53,7 @@ class DiskBlockStore final : public BlockStore {
   std::vector<BlockId> uncertain() override { return index().uncertain(); }
   kj::Promise<std::vector<uint64_t>> sums(BlockId block, uint32_t firstUnit,
                                           uint32_t count) override;
-  uint64_t digest(BlockId block) override { return sumsEntryOf(block).digest; }
+  uint64_t digest(BlockId block) override;
   kj::Promise<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits) override {
     return index().rangeDigests(first, bits, since());
   }

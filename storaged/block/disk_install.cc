@@ -6,12 +6,14 @@
 namespace dfs::block {
 
 DiskInstall::DiskInstall(StoreParts& parts, Journal& journal, BlockReader& reader,
-                         BlockLocks& locks, BlockId block, uint32_t length)
+                         BlockLocks& locks, BlockId block, uint32_t length, InstallOptions options)
     : parts_(parts),
       journal_(journal),
       reader_(reader),
       locks_(locks),
-      claim_(parts.allocator, block) {
+      claim_(parts.allocator, block),
+      loanBytes_(options.loanBytes) {
+  intent_.record.label = kj::mv(options.label);
   intent_.block = block;
   intent_.record.length = length;
   intent_.changed = unitRange(0, unitsUpTo(length));
@@ -137,7 +139,7 @@ kj::Promise<Errno> DiskInstall::allocate(UnitSet units) {
 }
 
 bool DiskInstall::hasRoomFor(size_t units) {
-  if (parts_.room.fits(units * kUnitBytes)) return true;
+  if (parts_.room.fits(units * kUnitBytes, loanBytes_)) return true;
   // Only growth counts, or a full store could neither repair a block nor catch up with overwrites.
   auto replaced = parts_.index.find(intent_.block).orDefault(BlockRecord());
   auto staying = sharedPart(parts_.index, replaced).units() & ~badShared_.units();

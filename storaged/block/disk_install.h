@@ -14,7 +14,7 @@ namespace dfs::block {
 class DiskInstall final : public BlockInstall {
  public:
   DiskInstall(StoreParts& parts, Journal& journal, BlockReader& reader, BlockLocks& locks,
-              BlockId block, uint32_t length);
+              BlockId block, uint32_t length, InstallOptions options);
 
   kj::Promise<UnitSet> share(std::vector<SharedUnits> offers) override;
   kj::Promise<Errno> write(uint32_t offset, Bytes data, kj::ArrayPtr<const uint64_t> sums) override;
@@ -37,6 +37,7 @@ class DiskInstall final : public BlockInstall {
   BlockReader& reader_;
   BlockLocks& locks_;
   UnitAllocator::Claim claim_;
+  const uint64_t loanBytes_;
   Intent intent_;  // with a sum for each unit
   Layout badShared_;  // places of the replaced block whose units are stored anew
   size_t unitsStored_ = 0;

@@ -12,6 +12,7 @@ namespace {
 
 constexpr uint8_t kRecordWithSlot = 1;
 constexpr uint8_t kRecordWithLayout = 2;
+constexpr uint8_t kRecordWithLabel = 3;  // and with a layout
 constexpr uint8_t kCommittedFlag = 1;
 constexpr uint8_t kDoubtfulFlag = 2;
 constexpr uint8_t kExactFlag = 4;  // older releases ignore it, and clear it with each change
@@ -27,7 +28,7 @@ std::string bigEndian(uint64_t value) {
 }  // namespace
 
 bool BlockRecord::fitsOneSlot() const {
-  return !shared && !preallocated && layout.slots.size() == 1 &&
+  return !shared && !preallocated && label.empty() && layout.slots.size() == 1 &&
          length <= bytesIn(layout.slots.begin()->first);
 }
 
@@ -38,7 +39,9 @@ void putRecord(Encoder& to, const BlockRecord& r) {
                   (r.preallocated ? kPreallocatedFlag : 0);
   to.put<uint64_t>(isShort ? r.layout.slots.begin()->first : r.layout.slots.size());
   to.put(r.at.epoch).put(r.at.version).put(r.request.client).put(r.request.sequence).put(r.length);
-  to.put(isShort ? kRecordWithSlot : kRecordWithLayout).put(flags).put(uint16_t(0));
+  auto version = r.label.empty() ? kRecordWithLayout : kRecordWithLabel;
+  to.put(isShort ? kRecordWithSlot : version).put(flags);
+  to.put<uint16_t>(r.label.size()).putBytes(bytesOf(r.label));
   if (isShort) return;
   for (auto& [slot, units] : r.layout.slots) to.put(slot).putUnits(units);
 }
@@ -52,7 +55,7 @@ BlockRecord getRecord(Decoder& from) {
   record.request.sequence = from.get<uint64_t>();
   record.length = from.get<uint32_t>();
   auto version = from.get<uint8_t>();
-  KJ_REQUIRE(version == kRecordWithSlot || version == kRecordWithLayout,
+  KJ_REQUIRE(version >= kRecordWithSlot && version <= kRecordWithLabel,
              "a record of the block index is of a version that this program does not know",
              version);
   auto flags = from.get<uint8_t>();
@@ -61,7 +64,8 @@ BlockRecord getRecord(Decoder& from) {
   record.exact = (flags & kExactFlag) != 0;
   record.shared = (flags & kSharedFlag) != 0;
   record.preallocated = (flags & kPreallocatedFlag) != 0;
-  from.get<uint16_t>();
+  auto labelBytes = from.get<uint16_t>();
+  if (version == kRecordWithLabel) record.label = stringOf(from.getBytes(labelBytes));
   if (version == kRecordWithSlot) {
     record.layout.slots[slotOrCount] = unitRange(0, unitsUpTo(record.length));
     return record;

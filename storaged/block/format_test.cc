@@ -31,6 +31,19 @@ BlockRecord sample() {
   return r;
 }
 
+TEST(Format, ARecordWithALabelHasTheseBytes) {
+  auto record = sample();
+  record.exact = true;
+  record.label = "abc";
+  EXPECT_EQ(hex(encode(record)),
+            "0100000000000000"
+            "11000000000000002200000000000000"
+            "33000000000000004400000000000000"
+            "0030000003050300616263"
+            "08070605040302010100000300");
+  EXPECT_EQ(decodeRecord(bytesOf(encode(record))).label, "abc");
+}
+
 TEST(Format, ARecordHasTheseBytes) {
   EXPECT_EQ(hex(encode(sample())),
             "0807060504030201"

@@ -96,7 +96,7 @@ Task<void> BadBlocks::mend(BlockId block, BlockVersion at) {
   KJ_DEFER(mending_.erase(block));
   bool still = false;
   KJ_IF_MAYBE(s, store_.find(block)) still = s->at == at;
-  if (still && keeper_.serves(block.chain())) co_await repairLocked(block);
+  if (still && mayRepair(block)) co_await repairLocked(block);
 }
 
 Task<void> BadBlocks::checkSharers(std::vector<SharedUnits> sharing) {
@@ -151,8 +151,7 @@ Task<void> BadBlocks::tend() {
     std::vector<BlockId> news;
     for (auto& [block, bad] : bad_) {
       bool untried = !bad.triedMs || stillBad(block) == nullptr;
-      if (store_.find(block) == nullptr || (untried && keeper_.serves(block.chain())))
-        news.push_back(block);
+      if (store_.find(block) == nullptr || (untried && mayRepair(block))) news.push_back(block);
     }
     for (auto block : news) co_await recheck(block);
     // Where the state of one changes, that of the others probably does.
@@ -228,7 +227,8 @@ Task<void> BadBlocks::load() {
 
 kj::Maybe<BlockVersion> BadBlocks::intactVersion(BlockId block, uint32_t bytes) {
   auto stored = store_.find(block).orDefault(StoredBlock());
-  if (!stored.committed || stored.doubtful || stored.length < bytes) return nullptr;
+  if (!stored.committed || stored.doubtful || stored.length < bytes || isCold(block, stored))
+    return nullptr;
   if (all().contains(block) || (store_.lost(block) & unitsTouchedBy({0, bytes})).any())
     return nullptr;
   return stored.at;

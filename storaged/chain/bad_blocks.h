@@ -70,13 +70,17 @@ class BadBlocks final {
   const Bad* stillBad(BlockId block) const;  // null also if it was written to since
   const std::map<BlockId, Bad>& all() const { return bad_; }
   size_t lost() const;
+  size_t fragments() const { return std::distance(bad_.upper_bound(kLastBlock), bad_.end()); }
   uint64_t changes() const { return changes_; }  // grows with each
   uint64_t repairedBlocks() const { return repaired_; }
   int64_t repairedAtSec() const { return repairedAtSec_; }  // the last one, since 1970
   kj::Maybe<BlockVersion> intactVersion(BlockId block, uint32_t bytes);
-  // Null: its first `bytes` are missing, uncommitted or damaged, and cannot be shared.
+  // Null: its first `bytes` are missing, uncommitted, damaged or cold, and cannot be shared.
 
  private:
+  bool mayRepair(BlockId block) const {
+    return isFragmentKey(block) || keeper_.serves(block.chain());
+  }
   void note(BlockId block, const Bad& now);
   void forget(BlockId block);
   Task<void> mend(BlockId block, BlockVersion at);

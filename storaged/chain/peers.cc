@@ -30,15 +30,28 @@ Task<schema::StoreDoor::Client> Peers::door(NodeId node) {
   co_return root.castAs<schema::StoreDoor>();
 }
 
-Task<schema::BlockReplica::Client> Peers::replica(NodeId node) {
-  auto opened = co_await door(node);
+Peers::Entry& Peers::connectedEntry(NodeId node) {
   auto& e = entries_[node];
   auto number = e.peer->connectionNumber();
-  if (e.replica == nullptr || e.connection != number) {
-    e.connection = number;
-    e.replica = opened.replicaRequest().send().getReplica();
+  if (std::exchange(e.connection, number) != number) {
+    e.replica = nullptr;
+    e.fragments = nullptr;
   }
+  return e;
+}
+
+Task<schema::BlockReplica::Client> Peers::replica(NodeId node) {
+  auto opened = co_await door(node);
+  auto& e = connectedEntry(node);
+  if (e.replica == nullptr) e.replica = opened.replicaRequest().send().getReplica();
   co_return KJ_ASSERT_NONNULL(e.replica);
+}
+
+Task<schema::Fragments::Client> Peers::fragments(NodeId node) {
+  auto opened = co_await door(node);
+  auto& e = connectedEntry(node);
+  if (e.fragments == nullptr) e.fragments = opened.fragmentsRequest().send().getFragments();
+  co_return KJ_ASSERT_NONNULL(e.fragments);
 }
 
 bool Peers::takeFailedDial(NodeId node) {

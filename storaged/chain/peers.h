@@ -19,7 +19,8 @@ class Peers {
 
   Task<schema::StoreDoor::Client> door(NodeId node);
   Task<schema::BlockReplica::Client> replica(NodeId node);
-  // Both wait for the connection as long as it takes: the caller bounds it. DISCONNECTED: the view has
+  Task<schema::Fragments::Client> fragments(NodeId node);
+  // All wait for the connection as long as it takes: the caller bounds it. DISCONNECTED: the view has
   // no such node.
   void silent(NodeId node);
   // It did not answer in time: the next use dials anew.
@@ -33,7 +34,10 @@ class Peers {
     uint64_t connection = 0;
     bool dialing = false;
     kj::Maybe<schema::BlockReplica::Client> replica;  // of that connection
+    kj::Maybe<schema::Fragments::Client> fragments;   // likewise
   };
+
+  Entry& connectedEntry(NodeId node);
 
   Env& env_;
   ViewKeeper& keeper_;

@@ -10,12 +10,12 @@ constexpr uint32_t kBlocksAtOnce = 64;  // then clients have their turn
 
 }  // namespace
 
-Task<std::vector<ChainId>> chainsOn(BlockStore& store) {
+Task<std::vector<ChainId>> chainsOn(BlockStore& store, IdRange range) {
   std::vector<ChainId> chains;
-  for (BlockId above; above.value != UINT64_MAX;) {
+  for (auto above = range.above; above < range.upTo;) {
     co_await store.prefetch(above, 2);
     auto next = store.list(above, 1);
-    if (next.empty()) break;
+    if (next.empty() || next[0] > range.upTo) break;
     chains.push_back(next[0].chain());
     above = BlockId(BlockId(ChainId(chains.back().value + 1), 0).value - 1);
   }

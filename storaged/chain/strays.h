@@ -7,12 +7,14 @@
 //   2. Once this store is a member again and quiet() has resolved, no more of that chain goes.
 
 #include "storaged/block/block_store.h"
+#include "storaged/chain/block_page.h"
 #include "storaged/chain/update_locks.h"
 #include "storaged/chain/view_keeper.h"
 
 namespace dfs {
 
-Task<std::vector<ChainId>> chainsOn(BlockStore& store);  // of which it has blocks
+Task<std::vector<ChainId>> chainsOn(BlockStore& store, IdRange range = {{}, kLastBlock});
+// Those of which it has blocks in that range.
 
 class Strays {
  public:

@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/base/limits.h"
+#include "common/cluster/moment.h"
 
 namespace dfs {
 namespace {
@@ -103,6 +104,45 @@ MemberState ViewKeeper::stateOf(ChainId chain, NodeId node) const {
 uint64_t ViewKeeper::epochOf(ChainId chain) const {
   auto c = view_.chain(chain);
   return c == nullptr ? 0 : c->epoch;
+}
+
+uint64_t manifestsLostAt(const ChainInfo& chain) {
+  uint64_t epoch = 0;
+  for (const auto& stripe : chain.stripes) epoch = std::max(epoch, stripe.manifestsLostAt);
+  return epoch;
+}
+
+Errno ViewKeeper::checkCluster(const RequestContext& sender) const {
+  if (sender.cluster == view_.cluster.low) return Errno::OK;
+  return view_.cluster ? Errno::WRONG_CLUSTER : Errno::AGAIN;
+}
+
+void ViewKeeper::fillContext(schema::At::Builder b, uint64_t epoch) const {
+  b.setView(view_.version);
+  b.setEpoch(epoch);
+  b.setCluster(view_.cluster.low);
+}
+
+bool ViewKeeper::isOnline(NodeId node) const {
+  return view_.node(node) != nullptr && view_.node(node)->online;
+}
+
+bool ViewKeeper::isHead(ChainId chain) const {
+  return view_.chain(chain) != nullptr && view_.chain(chain)->head().orDefault(NodeId()) == self_;
+}
+
+bool ViewKeeper::isComplete(ChainId id) const {
+  const auto* chain = view_.chain(id);
+  return chain != nullptr && chain->servingCount() == chain->members.size() &&
+         chain->members.size() >= chain->replicas && manifestsLostAt(*chain) == 0;
+}
+
+const Stripe* ViewKeeper::stripe(StripeId id) const {
+  return view_.chain(id.chain) == nullptr ? nullptr : view_.chain(id.chain)->stripe(id.code);
+}
+
+bool ViewKeeper::predatesRestore(BlockId block) const {
+  return leapOf(block.sequence(), kSequenceBits) < leapOf(view_.version, kVersionBits);
 }
 
 bool ViewKeeper::serves(ChainId chain) const {

@@ -35,6 +35,8 @@ inline RequestContext fromWire(schema::At::Reader r) {
   return {r.getView(), SessionId(r.getSession()), r.getEpoch(), r.getCluster()};
 }
 
+uint64_t manifestsLostAt(const ChainInfo& chain);  // the latest of its stripes
+
 class ViewKeeper {
  public:
   explicit ViewKeeper(Env& env) : env_(env) {}
@@ -72,6 +74,19 @@ class ViewKeeper {
   Errno admitsReplica(const RequestContext& sender, ChainId chain) const;
   // May a predecessor's update enter here: cluster, epoch, state serving or syncing. Ended sessions
   // pass (C3).
+  Errno checkCluster(
+      const RequestContext& sender) const;  // WRONG_CLUSTER; AGAIN before the first view
+  RequestContext ownContext(uint64_t epoch) const {
+    return {view_.version, {}, epoch, view_.cluster.low};
+  }
+  void fillContext(schema::At::Builder b, uint64_t epoch) const;  // with that
+
+  bool isOnline(NodeId node) const;
+  bool isHead(ChainId chain) const;
+  bool isComplete(
+      ChainId chain) const;  // enough members serve, no other is listed, and no manifest is awaited
+  const Stripe* stripe(StripeId id) const;    // null: none. Valid until the next view
+  bool predatesRestore(BlockId block) const;  // its id was given before the last one (N6)
   bool serves(ChainId chain) const;                       // by the view; not asking for the right
   MemberState stateOf(ChainId chain, NodeId node) const;  // OFFLINE if it is no member
   MemberState stateIn(ChainId chain) const { return stateOf(chain, self_); }

@@ -39,6 +39,7 @@ Task<ReplicaReply> BlockReceiver::apply(RequestContext sender, kj::Own<Payload> 
     }
     BlockVersion base{baseEpoch, version.version - 1};
     bool same = stored->at == base && stored->committed && !stored->doubtful;
+    if (isCold(block, *stored) && !payload->isEmpty()) same = false;
     if (!same) co_return ReplicaReply{Errno::STALE, false};
     if (parts_.store.unsynced(block) && stored->request.client != request.client) {
       auto err = co_await parts_.store.sync();
@@ -78,7 +79,8 @@ Task<Errno> BlockReceiver::beginInstall(RequestContext sender, BlockId block, St
   fresh->at = state.at;
   reservations_.release(block);  // it comes instead of the update
   incoming_.erase(block);        // an earlier try holds space
-  auto opened = co_await parts_.store.install(block, state.length);
+  InstallOptions options{state.label};
+  auto opened = co_await parts_.store.install(block, state.length, options);
   if (!opened.ok()) co_return opened.err();
   // Offers are matched by checksums, which a bad unit still has.
   std::erase_if(offers, [&](const SharedUnits& offer) {
@@ -118,7 +120,8 @@ Task<Outcome<UnitSet>> BlockReceiver::install(RequestContext sender, kj::Own<Ins
   auto err = Errno::OK;
   if (piece->data.size() > 0) err = co_await target.write(piece->offset, piece->data, piece->sums);
   if (err == Errno::OK && !piece->last) co_return incoming->shared;
-  if (err == Errno::OK && incoming->next != piece->state.length) err = Errno::INVAL;
+  auto end = isCold(block, piece->state) ? 0 : piece->state.length;
+  if (err == Errno::OK && incoming->next != end) err = Errno::INVAL;
   if (err == Errno::OK) err = co_await target.allocate(piece->layout.allocated);
   if (err == Errno::OK) err = co_await finishInstall(sender, kj::mv(piece), kj::addRef(*incoming));
   auto mine = incoming_.find(block);

@@ -2,7 +2,6 @@
 
 #include "common/base/checksum.h"
 #include "common/base/limits.h"
-#include "common/cluster/moment.h"
 
 namespace dfs {
 namespace {
@@ -100,8 +99,11 @@ Task<WriteAnswer> HeadWriter::writeOnce(RequestContext sender, kj::Own<Payload> 
       if (err != Errno::OK) co_return WriteAnswer{err, 0};
     }
   }
-  if (!payload->hasBase() && length < payload->validEnd)
-    refusal = co_await repair_.salvageLongest(block);
+  bool isShort = !payload->hasBase() && length < payload->validEnd;
+  if (isShort) refusal = co_await repair_.salvageLongest(block);
+  // Older clients do not always tell a new block from a missing one.
+  bool mayBeCold = length != 0 || isShort || (payload->clearFrom != 0 && !payload->hasBase());
+  if (refusal == Errno::OK && mayBeCold) refusal = checkReplicated(block);
   if (refusal == Errno::OK && !payload->isPlain()) refusal = checkExtended(*payload);
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
   co_return co_await writeLocked(sender, kj::mv(payload));
@@ -112,9 +114,7 @@ Task<WriteAnswer> HeadWriter::writeLocked(RequestContext sender, kj::Own<Payload
   auto before = parts_.store.find(block).orDefault(StoredBlock());
   // A missing block whose id predates a restore of the metadata is not new. Its data may be on a
   // store that is still offline, and would be outranked by this write (H6).
-  bool predatesRestore =
-      leapOf(block.sequence(), kSequenceBits) < leapOf(parts_.keeper.view().version, kVersionBits);
-  if (predatesRestore && parts_.store.find(block) == nullptr)
+  if (parts_.keeper.predatesRestore(block) && parts_.store.find(block) == nullptr)
     co_return WriteAnswer{Errno::NO_BLOCK, 0};
   BlockVersion next{sender.epoch, before.at.version + 1};
   if (payload->hasBase())
@@ -143,13 +143,20 @@ Task<WriteAnswer> HeadWriter::writeLocked(RequestContext sender, kj::Own<Payload
   co_return WriteAnswer{Errno::OK, next.version, synced};
 }
 
+Errno HeadWriter::checkReplicated(BlockId block) {
+  if (awaitsManifest(parts_.keeper, parts_.store, block)) return Errno::AGAIN;
+  return isCold(block, parts_.store.find(block).orDefault(StoredBlock())) ? Errno::RO_FS
+                                                                          : Errno::OK;
+}
+
 Errno HeadWriter::checkExtended(const Payload& payload) {
   if (payload.needsFinalFormat() && !parts_.keeper.isFormatFinal()) return Errno::NOT_SUP;
   bool isPossible = false;
   KJ_IF_MAYBE(stored, parts_.store.find(payload.block)) {
     isPossible = !payload.hasBase() && stored->length >= payload.validEnd;
   } else if (payload.hasBase()) {
-    isPossible = parts_.bad.intactVersion(payload.base, payload.clearFrom) != nullptr;
+    isPossible = checkReplicated(payload.base) == Errno::OK &&
+                 parts_.bad.intactVersion(payload.base, payload.clearFrom) != nullptr;
   } else {
     isPossible = payload.validEnd == 0 && payload.end() != 0;
   }
@@ -190,6 +197,7 @@ Task<Errno> HeadWriter::trim(RequestContext sender, BlockId block, BlockVersion 
   auto stored = parts_.store.find(block).orDefault(StoredBlock());
   if (!stored.committed || stored.at != expected) co_return Errno::STALE;
   if (stored.length <= length) co_return Errno::OK;
+  if (err = checkReplicated(block); err != Errno::OK) co_return err;
 
   auto last = co_await parts_.store.read(block, length - kUnitBytes, kUnitBytes);
   if (last.err() == Errno::CORRUPT) parts_.bad.found(block);

@@ -22,6 +22,9 @@ struct Payload : kj::Refcounted, BlockUpdate {
   BlockVersion copiedAt;  // of `base`, as the head found it
   kj::Own<void> kept;     // owns `data`
 
+  bool isEmpty() const {  // it only raises the version (Z7)
+    return end() == 0 && spans.empty() && hole.bytes == 0 && clearFrom == kBlockBytes && !hasBase();
+  }
   Errno verify() const;  // as checkShape(); CORRUPT: the sums do not match
   BlockWrite writeAt(BlockVersion at) const;
 };

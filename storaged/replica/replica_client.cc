@@ -3,6 +3,7 @@
 #include "common/async/retry.h"
 #include "common/base/checksum.h"
 #include "common/net/outgoing_message.h"
+#include "storaged/block/manifest.h"
 
 #include <algorithm>
 
@@ -19,6 +20,18 @@ StoredBlock stateFromWire(schema::BlockState::Reader r) {
   s.committed = r.getCommitted();
   s.length = r.getLength();
   return s;
+}
+
+void describeInstall(BlockId block, const StoredBlock& stored,
+                     schema::BlockReplica::InstallParams::Builder b) {
+  auto state = b.initState();
+  state.setBlock(block.value);
+  state.setEpoch(stored.at.epoch);
+  state.setVersion(stored.at.version);
+  state.setCommitted(stored.committed);
+  state.setLength(stored.length);
+  toWire(stored.request, b.initRequest());
+  b.setRequestVersion(stored.at.version);
 }
 
 BlockPage pageFromWire(capnp::List<schema::BlockState>::Reader blocks, bool atEnd) {
@@ -49,13 +62,6 @@ kj::Promise<T> ReplicaClient::bounded(NodeId peer, uint64_t ms, kj::Promise<T> p
       .then([](T&& t) { return kj::mv(t); }, kj::mv(failed));
 }
 
-void ReplicaClient::fillContext(schema::At::Builder b, uint64_t epoch) const {
-  b.setView(keeper_.view().version);
-  b.setSession(0);
-  b.setEpoch(epoch);
-  b.setCluster(keeper_.view().cluster.low);
-}
-
 kj::Promise<ReplicaReply> ReplicaClient::update(NodeId to, kj::Own<Payload> payload, Step step) {
   return bounded<ReplicaReply>(to, kForwardTryMs, sendUpdate(to, kj::mv(payload), step), kNoReply);
 }
@@ -63,7 +69,7 @@ kj::Promise<ReplicaReply> ReplicaClient::update(NodeId to, kj::Own<Payload> payl
 void ReplicaClient::fill(schema::Apply::Builder b, const Update& update) const {
   auto& step = update.step;
   auto& payload = *update.payload;
-  fillContext(b.initAt(), step.epoch);
+  keeper_.fillContext(b.initAt(), step.epoch);
   toWire(payload, payload.sums, payload.request, payload.windowFrom, UpdateHop::TO_SUCCESSOR,
          b.initUpdate());
   b.setVersion(step.at.version);
@@ -132,6 +138,15 @@ Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, U
   auto found = store_.find(block);
   if (found == nullptr) co_return Errno::NO_BLOCK;
   auto stored = KJ_ASSERT_NONNULL(found);
+  if (isCold(block, stored)) {
+    auto req = replica.installRequest();
+    keeper_.fillContext(req.initAt(), epoch);
+    describeInstall(block, stored, req);
+    req.setManifest(labelToWire(stored.label));
+    req.setLast(true);
+    auto answer = co_await req.send();
+    co_return answer.getErr();
+  }
   auto bitmap = store_.filled(block);
   if (!bitmap.ok()) co_return bitmap.err();
   UnitSet filled = fromBitmap(*bitmap), shared;
@@ -147,13 +162,8 @@ Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, U
     if ((lostIn(offset, piece->sums) & ~lost).any()) co_return Errno::CORRUPT;
     if (piece->data.size() != bytes) co_return Errno::IO;
     auto req = replica.installRequest(capnp::MessageSize{bytes / 8 + 600, 0});
-    fillContext(req.initAt(), epoch);
-    auto state = req.initState();
-    state.setBlock(block.value);
-    state.setEpoch(stored.at.epoch);
-    state.setVersion(stored.at.version);
-    state.setCommitted(stored.committed);
-    state.setLength(stored.length);
+    keeper_.fillContext(req.initAt(), epoch);
+    describeInstall(block, stored, req);
     req.setOffset(offset);
     req.setHole(hole);
     req.setData(piece->data);
@@ -163,8 +173,6 @@ Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, U
     req.setLast(last);
     toWire(layout.sharing, req.initSharing(layout.sharing.size()));
     if (last) req.setAllocated(toBitmap(layout.allocated & ~lost));
-    toWire(stored.request, req.initRequest());
-    req.setRequestVersion(stored.at.version);
     auto answer = co_await req.send();
     if (answer.getErr() != Errno::OK || last) co_return answer.getErr();
     if (offers) {
@@ -182,7 +190,7 @@ kj::Promise<ReplicaReply> ReplicaClient::reserve(NodeId to, uint64_t epoch, Bloc
 Task<ReplicaReply> ReplicaClient::sendReserve(NodeId to, uint64_t epoch, BlockUpdate shape) {
   auto replica = co_await peers_.replica(to);
   auto req = replica.reserveRequest();
-  fillContext(req.initAt(), epoch);
+  keeper_.fillContext(req.initAt(), epoch);
   auto first = shape.spans.empty() ? BlockSpan{0, 1} : shape.spans[0];  // an older daemon needs one
   req.setBlock(shape.block.value);
   req.setOffset(first.offset);
@@ -205,7 +213,7 @@ Task<FetchedPiece> ReplicaClient::sendFetch(NodeId from, BlockId block, uint32_t
                                             uint32_t bytes, Fetch how) {
   auto replica = co_await peers_.replica(from);
   auto req = replica.fetchRequest();
-  fillContext(req.initAt(), keeper_.epochOf(block.chain()));
+  keeper_.fillContext(req.initAt(), keeper_.epochOf(block.chain()));
   req.setBlock(block.value);
   req.setOffset(offset);
   req.setBytes(bytes);
@@ -216,6 +224,7 @@ Task<FetchedPiece> ReplicaClient::sendFetch(NodeId from, BlockId block, uint32_t
   piece.err = answer.getErr();
   if (piece.err != Errno::OK) co_return kj::mv(piece);
   piece.state = stateFromWire(answer.getState());
+  piece.state.label = labelFromWire(answer.getManifest());
   auto data = answer.getData();
   piece.data = kj::heapArray<kj::byte>(data);
   piece.sums = kj::heapArrayFromIterable<uint64_t>(answer.getSums());
@@ -226,7 +235,7 @@ Task<FetchedPiece> ReplicaClient::sendFetch(NodeId from, BlockId block, uint32_t
   // A replica that is replaced keeps its sharing anyway, and must not get its bad units back.
   if (store_.find(block) != nullptr) piece.layout.sharing.clear();
   if (data.size() > bytes || piece.state.length > kBlockBytes ||
-      !sumsMatchOrLost(offset, data, piece.sums))
+      !isValidState(block, piece.state) || !sumsMatchOrLost(offset, data, piece.sums))
     piece.err = how == Fetch::SALVAGE ? Errno::AGAIN : Errno::CORRUPT;
   co_return kj::mv(piece);
 }
@@ -261,7 +270,7 @@ Task<Outcome<RangeDigests>> ReplicaClient::askRangeDigests(NodeId other, uint64_
                                                            BlockId first, uint8_t bits) {
   auto replica = co_await peers_.replica(other);
   auto req = replica.summaryRequest();
-  fillContext(req.initAt(), epoch);
+  keeper_.fillContext(req.initAt(), epoch);
   req.setFirst(first.value);
   req.setBits(bits);
   auto answer = co_await req.send();
@@ -275,7 +284,7 @@ Task<Outcome<BlockPage>> ReplicaClient::inventory(NodeId of, uint64_t epoch, Cha
                                                   IdRange range) {
   auto replica = co_await peers_.replica(of);
   auto req = replica.inventoryRequest();
-  fillContext(req.initAt(), epoch);
+  keeper_.fillContext(req.initAt(), epoch);
   req.setChain(static_cast<uint32_t>(chain.value));
   req.setAbove(range.above.value);
   req.setUpTo(range.upTo.value);
@@ -288,7 +297,7 @@ Task<Outcome<BlockPage>> ReplicaClient::inventory(NodeId of, uint64_t epoch, Cha
 Task<Errno> ReplicaClient::remove(NodeId from, uint64_t epoch, std::vector<BlockId> blocks) {
   auto replica = co_await peers_.replica(from);
   auto req = replica.removeRequest();
-  fillContext(req.initAt(), epoch);
+  keeper_.fillContext(req.initAt(), epoch);
   auto ids = req.initBlocks(static_cast<uint32_t>(blocks.size()));
   for (uint32_t i = 0; i < blocks.size(); ++i) ids.set(i, blocks[i].value);
   auto answer = co_await req.send();
@@ -298,7 +307,7 @@ Task<Errno> ReplicaClient::remove(NodeId from, uint64_t epoch, std::vector<Block
 Task<Errno> ReplicaClient::finishResync(NodeId of, uint64_t epoch, ChainId chain) {
   auto replica = co_await peers_.replica(of);
   auto req = replica.syncedRequest();
-  fillContext(req.initAt(), epoch);
+  keeper_.fillContext(req.initAt(), epoch);
   req.setChain(static_cast<uint32_t>(chain.value));
   auto answer = co_await req.send();
   co_return answer.getErr();

@@ -58,7 +58,7 @@ class ReplicaClient {
   kj::Promise<ReplicaReply> reserve(NodeId to, uint64_t epoch, BlockUpdate shape);
   kj::Promise<FetchedPiece> fetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                                   Fetch how = Fetch::VERIFIED);
-  // Its sums have been compared. AGAIN after kFetchTryMs.
+  // Its sums have been compared. Of a cold block there is only the state. AGAIN after kFetchTryMs.
   Task<Outcome<std::vector<IdRange>>> differences(NodeId other, ChainId chain, uint64_t epoch);
   // As differingRanges(). AGAIN: it does not answer. With epoch 0 it is asked in whatever state it is.
   kj::Promise<Outcome<BlockPage>> list(NodeId by, BlockId above);
@@ -75,7 +75,6 @@ class ReplicaClient {
     const Payload* payload;  // its bytes live only as long as somebody waits for the answer
     Step step;
   };
-  void fillContext(schema::At::Builder b, uint64_t epoch) const;
   Task<ReplicaReply> sendUpdate(NodeId to, kj::Own<Payload> payload, Step step);
   kj::Promise<ReplicaReply> sendAlone(Update& update);
   kj::Promise<std::vector<ReplicaReply>> sendSmall(const std::vector<Update*>& updates);

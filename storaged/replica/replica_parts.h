@@ -17,4 +17,11 @@ struct ReplicaParts {
   ReplicaClient& client;
 };
 
+inline bool awaitsManifest(const ViewKeeper& keeper, BlockStore& store, BlockId block) {
+  // Fragments may yet turn out to have a newer state of it than its chain (Z9).
+  const auto* chain = keeper.view().chain(block.chain());
+  auto lostAt = chain == nullptr ? 0 : manifestsLostAt(*chain);
+  return lostAt != 0 && store.find(block).orDefault(StoredBlock()).at.epoch < lostAt;
+}
+
 }  // namespace dfs

@@ -1,5 +1,7 @@
 #include "storaged/replica/replica_repair.h"
 
+#include "storaged/replica/whole_block.h"
+
 #include <vector>
 
 namespace dfs {
@@ -16,6 +18,11 @@ Task<Errno> ReplicaRepair::copyFrom(NodeId from, BlockId block, BlockVersion atL
   auto first = piece.state;
   auto layout = kj::mv(piece.layout);
   if (older(first.at, atLeast)) co_return Errno::STALE;
+  auto here = parts_.store.find(block).orDefault(StoredBlock());
+  if (here.at == first.at) first.request = here.request;
+  first.committed = true;
+  if (isCold(block, first))
+    co_return co_await installWhole(parts_.store, block, first, nullptr, UnitSet(), layout);
   auto opened = co_await parts_.store.install(block, first.length);
   if (!opened.ok()) co_return opened.err();
   auto& install = **opened;
@@ -32,9 +39,7 @@ Task<Errno> ReplicaRepair::copyFrom(NodeId from, BlockId block, BlockVersion atL
   }
   auto err = co_await install.allocate(layout.allocated);
   if (err != Errno::OK) co_return err;
-  auto here = parts_.store.find(block).orDefault(StoredBlock());
-  auto request = here.at == first.at ? here.request : RequestId();
-  co_return co_await install.finish(first.at, true, first.length, request);
+  co_return co_await install.finish(first.at, true, first.length, first.request);
 }
 
 Task<Errno> ReplicaRepair::copyFromAny(BlockId block, BlockVersion atLeast) {

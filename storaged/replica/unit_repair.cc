@@ -1,6 +1,7 @@
 #include "storaged/replica/unit_repair.h"
 
 #include "common/base/checksum.h"
+#include "storaged/replica/whole_block.h"
 
 #include <algorithm>
 
@@ -47,6 +48,7 @@ Task<Errno> UnitRepair::load(Image& image, NodeId from) {
     if (piece.err != Errno::OK) co_return piece.err;
     if (offset == 0) {
       image.state = piece.state;
+      if (isCold(image.block, image.state)) break;
       image.layout = kj::mv(piece.layout);
       image.data = kj::heapArray<kj::byte>(unitsTouched(0, piece.state.length) * kUnitBytes);
     }
@@ -69,7 +71,7 @@ Task<Errno> UnitRepair::completeFrom(Image& image, NodeId node) {
     auto offset = first * kUnitBytes;
     auto bytes = std::min(end * kUnitBytes, image.state.length) - offset;
     auto piece = co_await pieceOf(node, image.block, offset, bytes);
-    if (piece.err == Errno::NO_BLOCK) break;
+    if (piece.err == Errno::NO_BLOCK || piece.err == Errno::NOT_SUP) break;  // or it is cold here
     if (piece.err == Errno::CORRUPT) continue;  // an older daemon shows nothing of a bad replica
     if (piece.err != Errno::OK) co_return Errno::AGAIN;
     bool same =
@@ -105,22 +107,8 @@ Task<Repaired> UnitRepair::complete(Image& image, NodeId except) {
 }
 
 Task<Errno> UnitRepair::install(Image& image) {
-  auto& state = image.state;
-  auto opened = co_await store_.install(image.block, state.length);
-  if (!opened.ok()) co_return opened.err();
-  (void)co_await (*opened)->share(image.layout.sharing);
-  for (uint32_t offset = 0; offset < state.length; offset += kWriteBytesMax) {
-    auto data = image.data.slice(offset, std::min(state.length, offset + kWriteBytesMax));
-    auto sums = unitSums(offset, data);
-    for (uint32_t i = 0; i < sums.size(); ++i) {
-      if (image.missing[offset / kUnitBytes + i]) sums[i] = kLostSum;
-    }
-    auto err = co_await (*opened)->write(offset, data, sums);
-    if (err != Errno::OK) co_return err;
-  }
-  auto err = co_await (*opened)->allocate(image.layout.allocated & ~image.missing);
-  if (err != Errno::OK) co_return err;
-  err = co_await (*opened)->finish(state.at, state.committed, state.length, state.request);
+  auto err = co_await installWhole(store_, image.block, image.state, image.data, image.missing,
+                                   image.layout);
   if (err != Errno::OK) co_return err;
   co_return co_await store_.sync();
 }

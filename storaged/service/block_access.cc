@@ -82,7 +82,15 @@ Task<WriteAnswer> writeAdmitted(AccessParts* parts, RequestContext sender,
   if (refusal == Errno::OK) refusal = parts->keeper.admitsHead(sender, block.chain());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
   ++parts->counts.updatesSeen;
-  co_return co_await parts->replication.head.write(sender, kj::mv(payload));
+  for (;;) {
+    auto answer = co_await parts->replication.head.write(sender, kj::addRef(*payload));
+    if (answer.err != Errno::RO_FS) co_return answer;
+    // To the head, the next try is like a late copy of the request (C6).
+    auto at = parts->store.find(block).orDefault(StoredBlock()).at;
+    refusal = co_await parts->cold.converter.restore(block, at, kBlockBytes,
+                                                     BlockConverter::Losses::ACCEPTED);
+    if (refusal != Errno::OK && refusal != Errno::STALE) co_return WriteAnswer{refusal, 0};
+  }
 }
 
 bool mayTell(AccessParts& parts, schema::Write::Reader write, WriteAnswer answer) {
@@ -191,6 +199,18 @@ void foundCorrupt(AccessParts& parts, BlockId block) {
   parts.bad.found(block);
 }
 
+Task<Outcome<BlockPiece>> readCold(AccessParts* parts, BlockId block, BlockSpan span,
+                                   kj::Own<UpdateLocks::Lock> lock) {
+  auto manifest = manifestOf(parts->store, block).value();
+  lock = nullptr;  // no update waits for a stripe
+  auto piece = co_await parts->cold.reader.read(manifest, span);
+  if (piece.err() != Errno::CORRUPT) co_return kj::mv(piece);
+  if (parts->store.digest(block) != manifest.id()) co_return Errno::AGAIN;
+  ++parts->counts.corrupt;
+  parts->cold.client.suspect(block);
+  co_return Errno::CORRUPT;
+}
+
 void refuseRead(AccessParts& parts, ReadContext context, Errno refusal) {
   ++parts.counts.refused;
   context.getResults(capnp::MessageSize{16, 0}).setErr(refusal);
@@ -216,12 +236,18 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
   }
   // What one session has seen of another's work is on disk.
   if (foreign) refusal = co_await parts->store.sync();
+  if (awaitsManifest(parts->keeper, parts->store, block)) refusal = Errno::AGAIN;
   Outcome<BlockPiece> piece = BlockPiece();
   if (refusal == Errno::OK) {
     piece = co_await readPiece(parts, params);
     refusal = piece.err();
   }
   if (refusal == Errno::CORRUPT) foundCorrupt(*parts, block);
+  if (refusal == Errno::NOT_SUP) {
+    BlockSpan span{params.getOffset(), params.getBytes()};
+    piece = co_await readCold(parts, block, span, kj::mv(lock));
+    refusal = piece.err();
+  }
   // Asked at the reply: this member may have been replaced meanwhile.
   auto now = parts->keeper.admits(sender, block.chain());
   if (now != Errno::OK) refusal = now;
@@ -251,6 +277,8 @@ Task<Outcome<BlockPiece>> readSmallOne(AccessParts* parts, RequestContext sender
   auto lock = co_await parts->locks.forRead(block);
   auto piece = co_await parts->store.read(block, 0, wanted.getBytes());
   if (piece.err() == Errno::CORRUPT) foundCorrupt(*parts, block);
+  if (piece.err() == Errno::NOT_SUP || awaitsManifest(parts->keeper, parts->store, block))
+    co_return Errno::AGAIN;
   refusal = parts->keeper.admits(sender, block.chain());
   if (refusal != Errno::OK) co_return refusal;
   co_return kj::mv(piece);

@@ -7,10 +7,11 @@
 // compared once more at each reply (C4).
 
 #include "common/storage/backup_shelf.h"
+#include "storaged/chain/admission.h"
 #include "storaged/chain/scrub.h"
 #include "storaged/chain/strays.h"
+#include "storaged/cold/cold_data.h"
 #include "storaged/replica/replication.h"
-#include "storaged/service/admission.h"
 #include "storaged/service/calls.h"
 
 #include <rpc-schema/storage.capnp.h>
@@ -35,6 +36,7 @@ struct AccessParts {
   ViewKeeper& keeper;
   BlockStore& store;
   Replication& replication;
+  ColdData& cold;
   UpdateLocks& locks;
   Admission& admission;
   AccessCounts& counts;

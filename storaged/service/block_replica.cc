@@ -25,13 +25,8 @@ template <typename Results> void stampSelf(AccessParts& parts, ChainId chain, Re
   }
 }
 
-Errno checkCluster(AccessParts& parts, const RequestContext& sender) {
-  auto cluster = parts.keeper.view().cluster;
-  if (sender.cluster == cluster.low) return Errno::OK;
-  return cluster ? Errno::WRONG_CLUSTER : Errno::AGAIN;
-}
-
 Errno checkApply(schema::Apply::Reader apply, Payload& p) {
+  if (p.isEmpty() && apply.getVersion() > 1) return Errno::OK;
   bool badCopy = p.hasBase() && (apply.getVersion() != 1 || p.copiedAt.version == 0);
   return badCopy || apply.getVersion() == 0 ? Errno::INVAL : p.verify();
 }
@@ -88,6 +83,7 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
   piece->state.at = BlockVersion{state.getEpoch(), state.getVersion()};
   piece->state.length = state.getLength();
   piece->state.request = fromWire(params.getRequest());
+  piece->state.label = labelFromWire(params.getManifest());
   piece->offset = params.getOffset();
   piece->hole = params.getHole();
   piece->data = params.getData();
@@ -99,6 +95,10 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
              piece->data.size() > kWriteBytesMax || piece->offset > state.getLength() ||
              piece->data.size() > state.getLength() - piece->offset ||
              (piece->data.size() == 0 && !piece->last);
+  if (params.hasManifest()) {
+    bad = bad || !isValidState(block, piece->state) || piece->offset != 0 || params.hasData() ||
+          params.hasSharing() || params.hasAllocated();
+  }
   if (bad) co_return results.setErr(Errno::INVAL);
   if (!sumsMatchOrLost(piece->offset, piece->data, piece->sums))
     co_return results.setErr(Errno::CORRUPT);
@@ -138,7 +138,7 @@ Task<void> summarize(AccessParts* parts,
   auto params = context.getParams();
   auto sender = fromWire(params.getAt());
   BlockId first(params.getFirst());
-  auto err = checkCluster(*parts, sender);
+  auto err = parts->keeper.checkCluster(sender);
   if (sender.epoch != 0) {  // as for the inventory
     err = co_await parts->keeper.caughtUp(sender);
     co_await parts->strays.quiet();
@@ -179,12 +179,18 @@ Task<void> tellLayout(BlockStore& store, BlockId block, S::FetchResults::Builder
   results.setAllocated(toBitmap(layout.allocated));
 }
 
+void tellCold(BlockId block, const StoredBlock& stored, S::FetchResults::Builder results) {
+  describe(block, {stored, Manifest::idOf(stored.label)}, results.initState());
+  results.setManifest(labelToWire(stored.label));
+}
+
 Task<void> salvageOne(AccessParts* parts, FetchContext context) {
   // Without the block's lock: this member may hold it while it waits for the one that asks.
   auto params = context.getParams();
   BlockId block(params.getBlock());
   co_await parts->store.prefetch(block);
   auto stored = parts->store.find(block).orDefault(StoredBlock());
+  if (isCold(block, stored)) co_return tellCold(block, stored, context.getResults());
   auto piece = co_await salvage(parts->store, block, params.getOffset(), params.getBytes());
   auto results = context.getResults();
   std::vector<uint64_t> expected;
@@ -210,7 +216,7 @@ Task<void> fetchOne(AccessParts* parts, FetchContext context) {
   // epoch nor right is asked for, only the cluster.
   auto params = context.getParams();
   BlockId block(params.getBlock());
-  auto err = checkCluster(*parts, fromWire(params.getAt()));
+  auto err = parts->keeper.checkCluster(fromWire(params.getAt()));
   if (params.getBytes() == 0 || params.getBytes() > kReadBytesMax) err = Errno::INVAL;
   if (params.getOffset() > kBlockBytes) err = Errno::INVAL;
   if (err == Errno::OK && params.getSalvage()) co_return co_await salvageOne(parts, context);
@@ -224,6 +230,7 @@ Task<void> fetchOne(AccessParts* parts, FetchContext context) {
   if (found == nullptr) co_return results.setErr(Errno::NO_BLOCK);
   auto stored = KJ_ASSERT_NONNULL(found);
   if (stored.doubtful) co_return results.setErr(Errno::CORRUPT);
+  if (isCold(block, stored)) co_return tellCold(block, stored, results);
   auto piece = co_await parts->store.read(block, params.getOffset(), params.getBytes());
   if (piece.err() == Errno::CORRUPT) parts->bad.found(block);
   if (!piece.ok()) co_return results.setErr(piece.err());
@@ -256,6 +263,7 @@ void describe(BlockId block, const ListedBlock& listed, schema::BlockState::Buil
   into.setCommitted(stored.committed && !stored.doubtful);
   into.setLength(stored.length);
   into.setDigest(listed.digest);
+  if (auto manifest = Manifest::decode(stored.label)) toWire(manifest->code, into.initCode());
 }
 
 kj::Promise<void> BlockReplica::apply(ApplyContext context) {

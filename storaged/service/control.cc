@@ -10,29 +10,36 @@ using FreeContext =
     capnp::CallContext<schema::NodeControl::RemoveParams, schema::NodeControl::RemoveResults>;
 using SharersCall =
     capnp::CallContext<schema::NodeControl::SharersParams, schema::NodeControl::SharersResults>;
+using ConvertCall =
+    capnp::CallContext<schema::NodeControl::ConvertParams, schema::NodeControl::ConvertResults>;
 using VerifyContext =
     capnp::CallContext<schema::StoreAdmin::VerifyParams, schema::StoreAdmin::VerifyResults>;
 
 Task<void> removeFreed(AccessParts* parts, FreeContext context) {
   auto list = context.getParams().getBlocks();
   KJ_REQUIRE(list.size() <= kBlocksPerReclaimMax, "too many blocks in one removal");
-  std::vector<BlockId> gone;
+  StripeMonitor::Freed gone;
   for (auto value : list) {
     BlockId block(value);
     // Never waits for a block that somebody is at: the name server asks again.
     auto lock = parts->locks.tryExclusive(block);
     if (lock == nullptr) continue;
+    co_await parts->store.prefetch(block);
+    auto manifest = manifestOf(parts->store, block);
     auto err = co_await parts->store.erase(block);
+    if (err == Errno::OK) err = co_await parts->cold.fragments.removeAllOf(block);
     if (err != Errno::OK) break;  // the store is out of service
-    gone.push_back(block);
+    gone[block] = kj::mv(manifest);
   }
   // Once told that a block is gone the name server forgets it: after a power cut it must not be here again.
   auto synced = co_await parts->store.sync();
   if (synced != Errno::OK) gone.clear();
   // Writers wait for this space only as long as the name server expects it (R4).
+  co_await parts->cold.monitor.release(gone);
   co_await parts->store.awaitNeededSpace();
   auto removed = context.getResults().initRemoved(static_cast<uint32_t>(gone.size()));
-  for (uint32_t i = 0; i < gone.size(); ++i) removed.set(i, gone[i].value);
+  uint32_t i = 0;
+  for (const auto& entry : gone) removed.set(i++, entry.first.value);
 }
 
 Task<void> verifyOne(AccessParts* parts, VerifyContext context) {
@@ -83,14 +90,47 @@ Task<void> tellSharers(AccessParts* parts, SharersCall context) {
   }
 }
 
-RequestContext inEpoch(const ViewKeeper& keeper, uint64_t epoch) {
-  return {.session = {}, .epoch = epoch, .cluster = keeper.view().cluster.low};
+Task<Errno> trimAny(AccessParts* parts, uint64_t epoch, BlockId block, BlockVersion expected,
+                    uint32_t length) {
+  auto err = co_await parts->replication.head.trim(parts->keeper.ownContext(epoch), block, expected,
+                                                   length);
+  if (err != Errno::RO_FS) co_return err;
+  err = co_await parts->cold.converter.restore(block, expected, length,
+                                               BlockConverter::Losses::REFUSED);
+  co_return err == Errno::NO_BLOCK ? Errno::CORRUPT : err;
+}
+
+Task<void> queueConversions(AccessParts* parts, ConvertCall context) {
+  auto params = context.getParams();
+  IdRange range{BlockId(params.getAbove()), BlockId(params.getUpTo())};
+  auto chain = range.upTo.chain();
+  auto err = parts->keeper.admitsHead(parts->keeper.ownContext(params.getChainEpoch()), chain);
+  ConversionQueue::Conversions wanted;
+  for (auto one : params.getConversions()) {
+    BlockId block(one.getBlock());
+    auto code = fromWire(one.getCode());
+    if (block.chain() != chain || (code && !code.isValid())) err = Errno::INVAL;
+    wanted[block] = {{one.getEpoch(), one.getVersion()}, code};
+  }
+  if (range.above > range.upTo || wanted.size() > kInventoryBlocksMax) err = Errno::INVAL;
+  if (err != Errno::OK) co_return context.getResults().setErr(err);
+  auto unsuitable = co_await parts->cold.queue.replace(range, kj::mv(wanted));
+  context.getResults().setLastFailure(parts->cold.queue.lastFailure(chain));
+  auto list = context.getResults().initUnsuitable(unsuitable.size());
+  for (uint32_t i = 0; i < list.size(); ++i) list.set(i, unsuitable[i].value);
+}
+
+std::optional<uint32_t> lostFrom(AccessParts& parts, const StoredBlock& stored) {
+  // Of a cold block, as far as its head knows.
+  auto manifest = Manifest::decode(stored.label);
+  return manifest ? parts.cold.monitor.lostFrom(*manifest) : std::nullopt;
 }
 
 kj::Promise<BlockPage> pageOf(AccessParts& parts, uint64_t above, uint32_t blocksWanted,
                               Digests digests) {
   auto blocksMax = std::clamp(blocksWanted, 1U, kInventoryBlocksMax);
-  return readBlockPage(parts.env.clock, parts.store, {BlockId(above)}, blocksMax, digests);
+  return readBlockPage(parts.env.clock, parts.store, {BlockId(above), kLastBlock}, blocksMax,
+                       digests);
 }
 
 Task<void> prefetchAll(BlockStore& store, capnp::List<uint64_t>::Reader blocks) {
@@ -135,8 +175,12 @@ kj::Promise<void> Control::intact(IntactContext context) {
     auto bytes = context.getResults().initBytes(blocks.size());
     for (uint32_t i = 0; i < blocks.size(); ++i) {
       BlockId block(blocks[i]);
-      if (!parts_.keeper.serves(block.chain())) return replyErrno(context, Errno::WRONG_EPOCH);
-      auto length = parts_.store.find(block).orDefault(StoredBlock()).length;
+      if (!parts_.keeper.serves(block.chain()) ||
+          awaitsManifest(parts_.keeper, parts_.store, block))
+        return replyErrno(context, Errno::WRONG_EPOCH);
+      auto stored = parts_.store.find(block).orDefault(StoredBlock());
+      if (isCold(block, stored) && !parts_.keeper.isHead(block.chain())) continue;
+      auto length = lostFrom(parts_, stored).value_or(stored.length);
       auto bad = parts_.bad.all().find(block);
       bool lost = bad != parts_.bad.all().end() && bad->second.lost;
       bytes.set(i, lost ? std::min(length, bad->second.intactBytes()) : length);
@@ -147,19 +191,24 @@ kj::Promise<void> Control::intact(IntactContext context) {
 
 kj::Promise<void> Control::extents(ExtentsContext context) {
   return afterPrefetch(context, [this, context]() mutable -> kj::Promise<void> {
-    auto sender = inEpoch(parts_.keeper, context.getParams().getChainEpoch());
+    auto sender = parts_.keeper.ownContext(context.getParams().getChainEpoch());
     auto blocks = context.getParams().getBlocks();
     if (blocks.size() > kInventoryBlocksMax) return replyErrno(context, Errno::INVAL);
     auto list = context.getResults().initExtents(blocks.size());
     for (uint32_t i = 0; i < blocks.size(); ++i) {
       BlockId block(blocks[i]);
       auto refusal = parts_.keeper.admits(sender, block.chain());
+      if (awaitsManifest(parts_.keeper, parts_.store, block)) refusal = Errno::WRONG_EPOCH;
       if (refusal != Errno::OK) return replyErrno(context, refusal);
       auto stored = parts_.store.find(block).orDefault(StoredBlock());
       list[i].setEpoch(stored.at.epoch);
       list[i].setVersion(stored.at.version);
       list[i].setLength(stored.length);
       if (stored.length == 0) continue;
+      if (auto manifest = Manifest::decode(stored.label)) {
+        toWire(manifest->code, list[i].initCode());
+        list[i].setIsLost(parts_.cold.monitor.lostFrom(*manifest).has_value());
+      }
       HoleMap holes(unitRange(0, unitsUpTo(stored.length)) & ~parts_.store.allocated(block));
       list[i].setTellsHoles(true);
       if (!holes.empty()) list[i].setHoles(holes.bytes());
@@ -176,11 +225,13 @@ kj::Promise<void> Control::trim(TrimContext context) {
   return calls_->run([this, context]() mutable {
     auto params = context.getParams();
     auto to = params.getTo();
-    auto sender = inEpoch(parts_.keeper, params.getChainEpoch());
-    return replyErrno(
-        context, parts_.replication.head.trim(sender, BlockId(params.getBlock()),
-                                              {to.getEpoch(), to.getVersion()}, to.getLength()));
+    return replyErrno(context, trimAny(&parts_, params.getChainEpoch(), BlockId(params.getBlock()),
+                                       {to.getEpoch(), to.getVersion()}, to.getLength()));
   });
+}
+
+kj::Promise<void> Control::convert(ConvertContext context) {
+  return calls_->run(queueConversions, &parts_, context);
 }
 
 kj::Promise<void> Control::backups(BackupsContext context) {
@@ -231,7 +282,7 @@ kj::Promise<void> AdminAccess::blocks(BlocksContext context) {
   return calls_->run([this, context]() mutable -> kj::Promise<void> {
     auto params = context.getParams();
     auto read = pageOf(parts_, params.getAbove(), params.getBlocksMax(), Digests::WITH);
-    return read.then([&bad = parts_.bad, context](const BlockPage& page) mutable {
+    return read.then([&parts = parts_, context](const BlockPage& page) mutable {
       auto results = context.getResults();
       results.setAtEnd(page.atEnd);
       auto blocks = results.initBlocks(static_cast<uint32_t>(page.blocks.size()));
@@ -239,12 +290,28 @@ kj::Promise<void> AdminAccess::blocks(BlocksContext context) {
       for (const auto& [block, listed] : page.blocks) {
         auto described = blocks[i++];
         describe(block, listed, described);
-        auto known = bad.all().find(block);
-        if (known == bad.all().end()) continue;
-        described.setBad(true);
-        described.setIntact(known->second.intactBytes());
+        auto intact = lostFrom(parts, listed.state);
+        if (parts.bad.all().contains(block)) intact = parts.bad.all().at(block).intactBytes();
+        described.setBad(intact.has_value());
+        described.setIntact(intact.value_or(0));
       }
     });
+  });
+}
+
+kj::Promise<void> AdminAccess::fragments(FragmentsContext context) {
+  return calls_->run([this, context]() mutable {
+    kj::Promise<FragmentPage> listed =
+        parts_.cold.fragments.listKeys({BlockId(context.getParams().getAboveKey())});
+    return listed.then(
+        [context](const FragmentPage& page) mutable { pageToWire(page, context.getResults()); });
+  });
+}
+
+kj::Promise<void> AdminAccess::reconcile(ReconcileContext context) {
+  return calls_->run([this, context]() mutable {
+    return replyErrno(context,
+                      parts_.cold.monitor.reconcile(BlockId(context.getParams().getBlock())));
   });
 }
 

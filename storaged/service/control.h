@@ -19,6 +19,7 @@ class Control final : public schema::NodeControl::Server {
   kj::Promise<void> extents(ExtentsContext context) override;
   kj::Promise<void> sharers(SharersContext context) override;
   kj::Promise<void> trim(TrimContext context) override;
+  kj::Promise<void> convert(ConvertContext context) override;
   kj::Promise<void> backups(BackupsContext context) override;
   kj::Promise<void> keepBackup(KeepBackupContext context) override;
 
@@ -40,6 +41,8 @@ class AdminAccess final : public schema::StoreAdmin::Server {
   kj::Promise<void> verify(VerifyContext context) override;
   kj::Promise<void> scrub(ScrubContext context) override;
   kj::Promise<void> mend(MendContext context) override;
+  kj::Promise<void> fragments(FragmentsContext context) override;
+  kj::Promise<void> reconcile(ReconcileContext context) override;
 
  private:
   AccessParts& parts_;

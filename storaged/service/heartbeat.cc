@@ -29,13 +29,14 @@ kj::Promise<bool> unlessFails(kj::Promise<bool> p, kj::Function<void(kj::Excepti
 }  // namespace
 
 Heartbeat::Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, BlockStore& store,
-                     WritePipeline& pipeline, BadBlocks& bad, SecurityFiles& security,
-                     schema::NodeControl::Client control, Adopt adopt)
+                     WritePipeline& pipeline, ColdData& cold, BadBlocks& bad,
+                     SecurityFiles& security, schema::NodeControl::Client control, Adopt adopt)
     : env_(env),
       announcement_(kj::mv(announcement)),
       keeper_(keeper),
       store_(store),
       pipeline_(pipeline),
+      cold_(cold),
       bad_(bad),
       security_(security),
       control_(kj::mv(control)),
@@ -88,6 +89,7 @@ Task<void> Heartbeat::run() {
     badTold_ = 0;  // as when nothing has ever been bad
     reportAtMs_ = 0;
     heldTold_.reset();
+    stripesTold_.reset();
     kj::Promise<bool> registering = registerAnew();
     auto tried =
         unlessFails(withTimeout(env_, kRegisterMs, kj::mv(registering)), [this](kj::Exception&& e) {
@@ -143,9 +145,18 @@ void Heartbeat::fill(schema::Space::Builder b) {
 void Heartbeat::fill(schema::Registration::Report::Builder b) {
   reportAtMs_ = env_.clock.bootMs() + kReportMs;
   announcement_.report(b);
+  b.setBadFragments(bad_.fragments());
+  if (auto stripes = cold_.monitor.reports(); stripesTold_ != stripes) {
+    toWire(stripes, b.initStripes(stripes.size()));
+    stripesTold_ = kj::mv(stripes);
+  }
   auto counted = store_.held();
   KJ_IF_MAYBE(held, counted) {
-    if (heldTold_ == *held) return;
+    held->erase(held->upper_bound(kLastBlock.chain()), held->end());
+    auto fragments = cold_.fragments.held();
+    if (heldTold_ == *held && fragmentsTold_ == fragments) return;
+    toWire(fragments, b.initFragments(fragments.size()));
+    fragmentsTold_ = kj::mv(fragments);
     auto list = b.initHeld(static_cast<uint32_t>(held->size()));
     uint32_t i = 0;
     for (auto& [chain, bytes] : *held) {
@@ -189,6 +200,8 @@ Task<bool> Heartbeat::registerAnew() {
   req.getHeard().setInGroup(leader_->knowsGroup());
   auto holds = req.initHolds(static_cast<uint32_t>(chains.size()));
   for (uint32_t i = 0; i < chains.size(); ++i) holds.set(i, static_cast<uint32_t>(chains[i].value));
+  auto fragments = cold_.fragments.held();
+  toWire(fragments, req.initFragments(fragments.size()));
   if (auto trust = env_.network.trust()) {
     auto revoked = req.initRevoked(static_cast<uint32_t>(trust->revoked().size()));
     uint32_t i = 0;
@@ -250,6 +263,7 @@ Task<bool> Heartbeat::fetchView(uint64_t known) {
   auto req = KJ_ASSERT_NONNULL(registry_).viewRequest();
   req.setKnown(known);
   req.setAcceptsDelta(true);
+  req.setNode(keeper_.self().value);
   req.setBase(keeper_.view().version);
   auto answer = co_await req.send();
   if (answer.getErr() != Errno::OK) co_return false;
@@ -260,6 +274,19 @@ Task<bool> Heartbeat::fetchView(uint64_t known) {
   if (security_.isBehind()) co_await security_.save();
   keeper_.install(kj::mv(view));
   co_return true;
+}
+
+Task<Outcome<BlockFate>> Heartbeat::askFate(BlockId block) {
+  using Answer = capnp::Response<schema::Registry::BlockFatesResults>;
+  if (registry_ == nullptr) co_return Errno::AGAIN;
+  auto req = KJ_ASSERT_NONNULL(registry_).blockFatesRequest();
+  req.initBlocks(1).set(0, block.value);
+  auto tried = co_await attempt(withTimeout<Answer>(env_, kRegisterMs, req.send()));
+  KJ_IF_MAYBE(answer, tried.value) {
+    if (answer->getErr() == Errno::OK && answer->getFates().size() == 1)
+      co_return answer->getFates()[0];
+  }
+  co_return Errno::AGAIN;
 }
 
 Task<void> Heartbeat::follow() {
@@ -308,9 +335,10 @@ Task<bool> Heartbeat::beat() {
   if (sentMs >= reportAtMs_) fill(req.initReport());
   auto badNow = bad_.changes();
   if (badNow != badTold_) {
-    auto list = req.initBad(static_cast<uint32_t>(bad_.all().size()));
+    auto list = req.initBad(bad_.all().size() - bad_.fragments());
     uint32_t i = 0;
     for (auto& [block, bad] : bad_.all()) {
+      if (isFragmentKey(block)) break;
       list[i].setBlock(block.value);
       list[i++].setLost(bad.lost);
     }

@@ -14,6 +14,7 @@
 #include "common/async/retry.h"
 #include "common/cluster/leader_link.h"
 #include "storaged/block/block_store.h"
+#include "storaged/cold/cold_data.h"
 #include "storaged/replica/write_pipeline.h"
 #include "storaged/service/last_moment.h"
 #include "storaged/service/security_files.h"
@@ -50,7 +51,7 @@ class Heartbeat final {
   // Makes a first registration's cluster durable in the store's identity.
 
   Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, BlockStore& store,
-            WritePipeline& pipeline, BadBlocks& bad, SecurityFiles& security,
+            WritePipeline& pipeline, ColdData& cold, BadBlocks& bad, SecurityFiles& security,
             schema::NodeControl::Client control, Adopt adopt);
   KJ_DISALLOW_COPY(Heartbeat);
 
@@ -62,6 +63,7 @@ class Heartbeat final {
   // Once. Throws if the name server says that what this daemon announces cannot be.
   bool registered() const { return registered_; }
   kj::Maybe<schema::Registry::Client> registry() { return registry_; }  // may be disconnected
+  Task<Outcome<BlockFate>> askFate(BlockId block);  // as Registry.blockFates; AGAIN
   uint64_t settledView() const { return settled_; }
   const std::string& lastError() const { return lastError_; }
 
@@ -87,6 +89,7 @@ class Heartbeat final {
   ViewKeeper& keeper_;
   BlockStore& store_;
   WritePipeline& pipeline_;
+  ColdData& cold_;
   BadBlocks& bad_;
   SecurityFiles& security_;
   schema::NodeControl::Client control_;
@@ -105,6 +108,8 @@ class Heartbeat final {
   uint64_t badTold_ = 0;  // the change of `bad_` up to which this registration has heard
   uint64_t reportAtMs_ = 0;
   std::optional<ChainBytes> heldTold_;  // to this registration
+  FragmentBytes fragmentsTold_;         // with that
+  std::optional<StripeReports> stripesTold_;
   uint64_t settled_ = 0;
   Moment heard_;  // the last that a name server has told (N6)
   std::string broken_;

@@ -3,6 +3,7 @@
 // Thread: main's. Owner: the verb's action.
 
 #include "common/async/retry.h"
+#include "common/cluster/stripe_query.h"
 #include "common/host/group_memory.h"
 #include "common/host/real_env.h"
 #include "common/text/sentence.h"
@@ -168,6 +169,12 @@ View ClusterClient::view() {
   auto view = fromWire(answer.getView());
   noteView(env(), view);
   return view;
+}
+
+View ClusterClient::viewWithStripes() {
+  auto all = view();
+  queryStripes(all, admin(), [this](auto call) { return ask(kj::mv(call)); });
+  return all;
 }
 
 schema::StoreDoor::Client ClusterClient::store(const NodeInfo& node) {

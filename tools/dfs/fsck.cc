@@ -38,8 +38,12 @@ int report(ClusterClient& cluster, const fsck::Checked& checked, const Output& o
 int run(const Where& where, const Output& output) {
   ClusterClient cluster(where);
   auto& out = output.json ? std::cerr : std::cout;
-  if (output.repair && output.yes)
-    out << fsck::readAllCopies(cluster) << " replicas were found bad in the full read\n";
+  if (output.repair && output.yes) {
+    auto bad = fsck::readAllCopies(cluster);
+    out << bad.replicas << " replicas ";
+    if (bad.fragments != 0) out << "and " << bad.fragments << " fragments ";
+    out << "were found bad in the full read\n";
+  }
   auto checked = fsck::check(cluster);
   if (!output.repair) return report(cluster, checked, output);
   auto repairs = fsck::planRepairs(checked, output.discardKept);
@@ -67,7 +71,7 @@ void addFsck(Tool& tool) {
                  "List each affected block and its file, not only totals");
   auto repairing = verb->add_flag(
       "--repair", output->repair,
-      "Read every replica, rebuild bad and missing ones, delete unreferenced blocks");
+      "Read all replicas and fragments, rebuild bad and missing ones, delete unreferenced blocks");
   verb->add_flag("-y,--yes", output->yes, "Proceed; without this only the plan is shown")
       ->needs(repairing);
   verb->add_flag("--discard-kept", output->discardKept,

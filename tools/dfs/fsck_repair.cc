@@ -4,6 +4,7 @@
 #include "common/async/task.h"
 #include "common/text/name_text.h"
 #include "common/text/sentence.h"
+#include "tools/rescue/fragment_list.h"
 
 #include <iostream>
 
@@ -16,7 +17,19 @@ StoreAdmin::Client adminOf(ClusterClient& cluster, const NodeInfo& node) {
   return cluster.store(node).adminRequest().send().getAdmin();
 }
 
-Task<void> readAll(Env& env, StoreAdmin::Client store, uint64_t& bad) {
+Task<void> readOne(Env& env, StoreAdmin::Client store, uint64_t key, uint64_t& bad) {
+  auto verify = store.verifyRequest();
+  verify.setBlock(key);
+  auto verified = co_await withTimeout<capnp::Response<StoreAdmin::VerifyResults>>(env, kAnswerMs,
+                                                                                   verify.send());
+  bad += verified.getErr() == Errno::CORRUPT;
+}
+
+Task<void> readAll(Env& env, StoreAdmin::Client store, BadCopies& bad) {
+  std::vector<uint64_t> keys;
+  FragmentVisitor note = [&keys](auto fragment) { keys.push_back(fragment.getKey()); };
+  co_await listFragments(env, store, kAnswerMs, note);
+  for (auto key : keys) co_await readOne(env, store, key, bad.fragments);
   for (uint64_t above = 0;;) {
     auto list = store.blocksRequest();
     list.setAbove(above);
@@ -24,14 +37,29 @@ Task<void> readAll(Env& env, StoreAdmin::Client store, uint64_t& bad) {
     auto listed = co_await withTimeout<capnp::Response<StoreAdmin::BlocksResults>>(env, kAnswerMs,
                                                                                    list.send());
     for (auto block : listed.getBlocks()) {
-      auto verify = store.verifyRequest();
-      verify.setBlock(above = block.getBlock());
-      auto verified = co_await withTimeout<capnp::Response<StoreAdmin::VerifyResults>>(
-          env, kAnswerMs, verify.send());
-      bad += verified.getErr() == Errno::CORRUPT;
+      above = block.getBlock();
+      if (!fromWire(block.getCode())) co_await readOne(env, store, above, bad.replicas);
     }
     if (listed.getAtEnd()) co_return;
     KJ_REQUIRE(listed.getBlocks().size() != 0, "a store's list of blocks breaks off");
+  }
+}
+
+void reconcile(ClusterClient& cluster, const View& view, const std::set<BlockId>& blocks) {
+  std::set<NodeId> failed;
+  for (auto block : blocks) {
+    auto* head = view.node(view.chains.at(block.chain()).head().orDefault(NodeId()));
+    if (head == nullptr || failed.contains(head->id)) continue;
+    auto failure = kj::runCatchingExceptions([&]() {
+      auto request = adminOf(cluster, *head).reconcileRequest();
+      request.setBlock(block.value);
+      cluster.ask(request.send());
+    });
+    KJ_IF_MAYBE(e, failure) {
+      std::cerr << "dfs: " << shown(head->name)
+                << " has not repaired all fragments: " << sentenceOf(*e) << "\n";
+      failed.insert(head->id);
+    }
   }
 }
 
@@ -49,8 +77,8 @@ void discard(ClusterClient& cluster, const std::set<BlockId>& blocks, bool kept)
 
 }  // namespace
 
-uint64_t readAllCopies(ClusterClient& cluster) {
-  uint64_t bad = 0;
+BadCopies readAllCopies(ClusterClient& cluster) {
+  BadCopies bad;
   kj::Vector<kj::Promise<void>> all;
   auto view = cluster.view();
   for (auto& entry : view.nodes) {
@@ -74,6 +102,7 @@ void repair(ClusterClient& cluster, const View& view, const Repairs& repairs) {
     request.setFrom(static_cast<uint32_t>(from.value));
     cluster.ask(request.send());
   }
+  reconcile(cluster, view, repairs.reconciled);
   discard(cluster, repairs.unnamed, false);
   discard(cluster, repairs.kept, true);
 }

@@ -8,7 +8,11 @@
 
 namespace dfs::fsck {
 
-uint64_t readAllCopies(ClusterClient& cluster);
+struct BadCopies {
+  uint64_t replicas = 0, fragments = 0;
+};
+
+BadCopies readAllCopies(ClusterClient& cluster);
 // On all stores at once. How many are bad; their stores replace them. A store that does not answer is named on stderr.
 
 void repair(ClusterClient& cluster, const View& view, const Repairs& repairs);

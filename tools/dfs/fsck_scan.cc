@@ -1,6 +1,7 @@
 #include "tools/dfs/fsck_scan.h"
 
 #include "tools/rescue/changed_files.h"
+#include "tools/rescue/fragment_list.h"
 
 namespace dfs::fsck {
 namespace {
@@ -19,13 +20,24 @@ std::map<BlockId, Copy> listStore(ClusterClient& cluster, const NodeInfo& node) 
     auto answer = cluster.ask(request.send());
     for (auto b : answer.getBlocks()) {
       above = b.getBlock();
-      blocks[BlockId(above)] = {b.getEpoch(), b.getVersion(), b.getCommitted(), b.getDigest(),
-                                b.getBad(),   b.getLength(),  b.getIntact()};
+      blocks[BlockId(above)] = {b.getEpoch(),  b.getVersion(),       b.getCommitted(),
+                                b.getDigest(), b.getBad(),           b.getLength(),
+                                b.getIntact(), fromWire(b.getCode())};
     }
     atEnd = answer.getAtEnd();
     KJ_REQUIRE(atEnd || answer.getBlocks().size() != 0, "a store's list of blocks breaks off");
   }
   return blocks;
+}
+
+void addFragments(ClusterClient& cluster, const NodeInfo& node, Picture& picture) {
+  auto add = [&](schema::FragmentState::Reader f) {
+    KJ_REQUIRE(f.getPosition() < Positions().size(), "a store lists a malformed fragment");
+    picture.fragments.emplace(BlockId(f.getBlock()),
+                              Fragment{node.id, f.getManifest(), f.getPosition(), f.getBad()});
+  };
+  auto admin = cluster.store(node).adminRequest().send().getAdmin();
+  listFragments(cluster.env(), admin, kAnswerMs, add).wait(cluster.scope());
 }
 
 std::vector<UsedBlock> listUses(ClusterClient& cluster) {
@@ -51,15 +63,14 @@ std::vector<UsedBlock> listUses(ClusterClient& cluster) {
 
 Picture look(ClusterClient& cluster) {
   Picture picture;
-  picture.view = cluster.view();
-  std::set<NodeId> members;
-  for (auto& [id, chain] : picture.view.chains) {
-    for (auto& m : chain.members) members.insert(m.node);
-  }
+  picture.view = cluster.viewWithStripes();
+  auto members = storesInUse(picture.view);
   for (auto& entry : picture.view.nodes) {
     if (!entry.second.online && members.count(entry.first) == 0) continue;  // replaced, or drained
-    auto failed = kj::runCatchingExceptions(
-        [&]() { picture.stores[entry.first] = listStore(cluster, entry.second); });
+    auto failed = kj::runCatchingExceptions([&]() {
+      addFragments(cluster, entry.second, picture);
+      picture.stores[entry.first] = listStore(cluster, entry.second);
+    });
     if (failed != nullptr) picture.silent.insert(entry.first);
   }
   uint64_t above = 0;

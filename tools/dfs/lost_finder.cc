@@ -1,5 +1,7 @@
 #include "tools/dfs/lost_finder.h"
 
+#include "tools/fsck/cold_blocks.h"
+
 #include <algorithm>
 
 namespace dfs {
@@ -67,13 +69,13 @@ void LostFinder::scanRange(BlockUse after, BlockId last, fsck::LossSet& into) {
 }
 
 std::vector<Loss> LostFinder::check(std::vector<Loss> rows) {
-  if (picture_.view.version == 0) picture_.view = cluster_.view();
+  if (picture_.view.version == 0) picture_.view = cluster_.viewWithStripes();
   std::ranges::sort(rows, {}, [](auto& one) { return one.row.block; });
   for (int checks = 1;;) {
     rows = compare(kj::mv(rows));
     if (rows.empty()) return rows;
     // A chain may have moved meanwhile, and its former stores have deleted their replicas.
-    auto before = std::exchange(picture_.view, cluster_.view());
+    auto before = std::exchange(picture_.view, cluster_.viewWithStripes());
     bool hasMoved = false, isStarting = false;
     for (auto& loss : rows) {
       auto chain = loss.row.block.chain();
@@ -102,12 +104,14 @@ LostFinder::Losses LostFinder::compare(Losses rows) {
     auto end = std::find_if(first, rows.end(), [id](auto& r) { return r.row.block.chain() != id; });
     Losses left(std::exchange(first, end), end);
     picture_.stores.clear();
+    picture_.undecodable.clear();
     if (auto* chain = picture_.view.chain(id)) {
       for (auto& member : chain->members) {
         auto* node = picture_.view.node(member.node);
         if (node != nullptr && !left.empty()) list(*node, left);
         std::erase_if(left, [this](auto& row) { return !fsck::lossOf(picture_, row); });
       }
+      if (!left.empty()) confirmColdLosses(*chain, left);
     }
     for (auto& row : left) {
       if (auto loss = fsck::lossOf(picture_, row)) unreadable.push_back(*loss);
@@ -116,11 +120,44 @@ LostFinder::Losses LostFinder::compare(Losses rows) {
   return unreadable;
 }
 
+void LostFinder::confirmColdLosses(const ChainInfo& chain, const Losses& rows) {
+  // What the head remembers may be from before a store came back, so it has to look again.
+  for (auto id : fsck::possibleHolders(picture_.view, chain, {}))
+    askStore(id, [this](auto admin) { cluster_.ask(admin.statusRequest().send()); });
+  std::set<BlockId> suspects;
+  for (auto& loss : rows) {
+    auto manifest = fsck::copiesOf(picture_, loss.row.block, chain).manifest;
+    if (!manifest) continue;
+    auto absent = fsck::absentHolders(picture_, chain, manifest->code);
+    for (auto id : absent) noteAwaited(id);
+    if (absent.empty()) suspects.insert(loss.row.block);
+  }
+  auto* head = picture_.view.node(chain.head().orDefault(NodeId()));
+  if (head == nullptr || suspects.empty()) return;
+  askStore(head->id, [&](auto admin) {
+    for (auto block : suspects) {
+      auto request = admin.reconcileRequest();
+      request.setBlock(block.value);
+      if (cluster_.ask(request.send()).getErr() == Errno::CORRUPT)
+        picture_.undecodable.insert(block);
+    }
+  });
+  list(*head, rows);
+  if (picture_.silent.contains(head->id)) picture_.undecodable.clear();
+}
+
+void LostFinder::askStore(NodeId id,
+                          kj::FunctionParam<void(schema::StoreAdmin::Client)> questions) {
+  auto* node = picture_.view.node(id);
+  if (node == nullptr || !node->online || picture_.silent.contains(id)) return;
+  auto failure = kj::runCatchingExceptions(
+      [&]() { questions(cluster_.store(*node).adminRequest().send().getAdmin()); });
+  if (failure != nullptr) picture_.silent.insert(id);
+}
+
 void LostFinder::list(const NodeInfo& node, const Losses& rows) {
-  if (!node.online || picture_.silent.contains(node.id)) return;
-  std::map<BlockId, fsck::Copy> copies;
-  auto failure = kj::runCatchingExceptions([&]() {
-    auto admin = cluster_.store(node).adminRequest().send().getAdmin();
+  askStore(node.id, [&](schema::StoreAdmin::Client admin) {
+    std::map<BlockId, fsck::Copy> copies;
     for (auto next = rows.begin(); next != rows.end();) {
       auto request = admin.blocksRequest();
       request.setAbove(next->row.block.value - 1);
@@ -131,25 +168,26 @@ void LostFinder::list(const NodeInfo& node, const Losses& rows) {
       for (auto block : answer.getBlocks()) {
         for (; next != rows.end() && next->row.block.value <= block.getBlock(); ++next) {
           if (next->row.block.value != block.getBlock()) continue;
-          copies[next->row.block] = {
-              .bad = block.getBad(), .length = block.getLength(), .intact = block.getIntact()};
+          copies[next->row.block] = {.bad = block.getBad(),
+                                     .length = block.getLength(),
+                                     .intact = block.getIntact(),
+                                     .code = fromWire(block.getCode())};
         }
       }
       if (answer.getAtEnd()) break;
       KJ_REQUIRE(next != asked, "a store's list of blocks breaks off");
     }
-  });
-  if (failure == nullptr) {
     picture_.stores[node.id] = kj::mv(copies);
-  } else {
-    picture_.silent.insert(node.id);
-  }
+  });
 }
 
 bool LostFinder::isAboutToServe(ChainId id) const {
   // As just after `dfs node remove --force`.
   auto* chain = picture_.view.chain(id);
-  return chain != nullptr && chain->servingCount() == 0 &&
+  if (chain == nullptr) return false;
+  bool isRecovering =
+      fsck::isRecoveringManifests(*chain) && fsck::absentHolders(picture_, *chain, {}).empty();
+  return (chain->servingCount() == 0 || isRecovering) &&
          std::ranges::all_of(chain->members, [this](auto& member) {
            auto* node = picture_.view.node(member.node);
            return node != nullptr && node->online;
@@ -160,12 +198,17 @@ void LostFinder::noteAwaited(ChainId id) {
   auto* chain = picture_.view.chain(id);
   if (chain == nullptr) return;
   for (auto& member : chain->members) {
-    auto* node = picture_.view.node(member.node);
-    bool isAway = member.state != MemberState::SERVING || picture_.silent.contains(member.node);
-    if (node == nullptr || !isAway) continue;
-    bool sharesName = node->role.duty == Duty::SUPERSEDED;  // with the store on its new disk
-    awaited_[sharesName ? std::to_string(node->id.value) : node->name] = node->name;
+    if (member.state != MemberState::SERVING || picture_.silent.contains(member.node))
+      noteAwaited(member.node);
   }
+  for (auto holder : fsck::absentHolders(picture_, *chain, {})) noteAwaited(holder);
+}
+
+void LostFinder::noteAwaited(NodeId id) {
+  auto* node = picture_.view.node(id);
+  if (node == nullptr) return;
+  bool sharesName = node->role.duty == Duty::SUPERSEDED;  // with the store on its new disk
+  awaited_[sharesName ? std::to_string(id.value) : node->name] = node->name;
 }
 
 std::vector<LostFile> LostFinder::describe(const std::vector<Loss>& losses) {

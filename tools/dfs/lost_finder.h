@@ -44,8 +44,12 @@ class LostFinder {
   void scanRange(BlockUse after, BlockId last, fsck::LossSet& into);
   Losses compare(Losses rows);  // with the stores of the current view
   void list(const NodeInfo& node, const Losses& rows);
+  void confirmColdLosses(const ChainInfo& chain, const Losses& rows);
+  void askStore(NodeId id, kj::FunctionParam<void(schema::StoreAdmin::Client)> questions);
+  // Unless it is offline or silent. If they throw, it is silent from then on.
   bool isAboutToServe(ChainId id) const;
   void noteAwaited(ChainId id);
+  void noteAwaited(NodeId id);
 
   ClusterClient& cluster_;
   fsck::Picture picture_;  // its stores have only the blocks of one chain and batch

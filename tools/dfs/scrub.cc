@@ -16,14 +16,13 @@ constexpr uint64_t kReportedMs = 1'500;
 int start(Where where, std::string store) {
   if (store.find('/') != std::string::npos) where.path = std::exchange(store, "");
   ClusterClient cluster(where);
-  auto view = cluster.view();
+  auto view = cluster.viewWithStripes();
+  auto inUse = storesInUse(view);
   auto only = store.empty() ? NodeId() : storeCalled(view, store).id;
   size_t begun = 0, failed = 0;
   for (auto& entry : view.nodes) {
     auto& node = entry.second;
-    auto member = [&](auto& chain) { return chain.second.stateOf(node.id) != nullptr; };
-    if (only ? node.id != only : std::none_of(view.chains.begin(), view.chains.end(), member))
-      continue;
+    if (only ? node.id != only : !inUse.contains(node.id)) continue;
     auto failure = kj::runCatchingExceptions([&]() {
       if (!node.online) failCommand(kExitUnreachable, "it is offline");
       cluster.ask(cluster.store(node).adminRequest().send().getAdmin().scrubRequest().send());

@@ -86,6 +86,8 @@ const char* wordOf(MemberState state);  // of a store in a chain, as a JSON valu
 NodeInfo storeCalled(const View& view, const std::string& word);
 // By its name, uuid or number. Throws (not found, usage) unless that means exactly one.
 
+std::set<NodeId> storesInUse(const View& view);  // the members of its chains and stripes
+
 using StoreRenderer = std::string (*)(const std::vector<status::Store>& stores);
 void listStores(Tool& tool, CLI::App* verb, StoreRenderer render);
 // Makes it a verb that lists the stores of the name server's status, as a table or with --json.
@@ -120,6 +122,7 @@ class ClusterClient {
   Env& env();
   void pause(uint64_t ms) { env().clock.timer().afterDelay(ms * kj::MILLISECONDS).wait(scope()); }
   View view();
+  View viewWithStripes();
   schema::StoreDoor::Client store(const NodeInfo& node);
   // Throws DISCONNECTED if that daemon cannot be reached.
   template <typename T> capnp::Response<T> ask(capnp::RemotePromise<T> answer) {

@@ -81,7 +81,39 @@ struct FileBlock {
   uint64_t index;
   BlockId id;
   uint32_t bytes;
+  std::optional<ErasureCode> code = {};  // none: no store has told whether it is cold
 };
+
+std::optional<ErasureCode> askCode(ClusterClient& cluster, const View& view, BlockId block,
+                                   std::set<NodeId>& silent) {
+  auto* chain = view.chain(block.chain());
+  if (chain == nullptr || chain->stripes.empty()) return ErasureCode();
+  for (auto& member : chain->members) {
+    if (member.state != MemberState::SERVING || silent.contains(member.node)) continue;
+    ErasureCode code;
+    auto failure = kj::runCatchingExceptions([&]() {
+      auto store = cluster.store(view.nodes.at(member.node));
+      auto request = store.adminRequest().send().getAdmin().blocksRequest();
+      request.setAbove(block.value - 1);
+      request.setBlocksMax(1);
+      auto answer = cluster.ask(request.send());
+      for (auto state : answer.getBlocks()) {
+        if (state.getBlock() == block.value) code = fromWire(state.getCode());
+      }
+    });
+    if (failure == nullptr) return code;
+    silent.insert(member.node);
+  }
+  return std::nullopt;
+}
+
+std::vector<StripeMember> holdersOf(const ChainInfo& chain, ErasureCode code) {
+  auto* stripe = chain.stripe(code);
+  if (stripe == nullptr) return {};
+  auto members = stripe->members;
+  std::ranges::stable_sort(members, {}, &StripeMember::position);
+  return members;
+}
 
 Json placementJson(StorageClass storageClass, uint8_t replicas, const char* ofAny) {
   return {{"class", storageClass == StorageClass::ANY ? ofAny : className(storageClass)},
@@ -91,6 +123,28 @@ Json placementJson(StorageClass storageClass, uint8_t replicas, const char* ofAn
 const char* classOfStore(const NodeInfo* node) {
   bool isKnown = node != nullptr && node->storageClass != StorageClass::ANY;
   return isKnown ? className(node->storageClass) : "?";
+}
+
+Json coldJson(const View& view, const ChainInfo& chain, ErasureCode code) {
+  auto fragments = Json::array();
+  for (auto& member : holdersOf(chain, code)) {
+    auto* node = view.node(member.node);
+    fragments.push_back({{"position", member.position},
+                         {"store", node == nullptr ? "?" : node->name},
+                         {"host", node == nullptr ? "?" : node->host},
+                         {"class", classOfStore(node)},
+                         {"online", node != nullptr && node->online}});
+  }
+  return {{"code", code.text()}, {"fragments", fragments}};
+}
+
+void printCold(const View& view, const ChainInfo& chain, ErasureCode code) {
+  std::cout << "\n    cold " << code.text();
+  for (auto& member : holdersOf(chain, code)) {
+    auto* node = view.node(member.node);
+    std::cout << "  " << int{member.position} << ":" << (node == nullptr ? "?" : shown(node->name))
+              << (node != nullptr && node->online ? "" : " (offline)");
+  }
 }
 
 Json blockJson(const View& view, const FileBlock& row, StoragePolicy policy) {
@@ -103,6 +157,8 @@ Json blockJson(const View& view, const FileBlock& row, StoragePolicy policy) {
   if (auto chain = view.chain(id.chain())) {
     block["epoch"] = chain->epoch;
     block["pool"] = placementJson(chain->pool.storageClass, chain->pool.replicas, "any");
+    if (!row.code) block["mayBeCold"] = true;
+    if (row.code && *row.code) block["cold"] = coldJson(view, *chain, *row.code);
     block["misplaced"] = !policy.accepts(chain->pool);
     for (auto& m : chain->members) {
       auto node = view.node(m.node);
@@ -131,6 +187,8 @@ void printBlock(const View& view, const FileBlock& block, StoragePolicy policy) 
         std::cout << " " << className(node->storageClass);
     }
     if (!policy.accepts(pool)) std::cout << "  MISPLACED";
+    if (!block.code) std::cout << "  (may be cold)";
+    if (block.code && *block.code) printCold(view, *chain, *block.code);
   }
   std::cout << "\n";
 }
@@ -139,7 +197,7 @@ int run(const Where& where, bool json) {
   ClusterClient cluster(where);
   auto ino = inodeOf(cluster, where);
   if (ino == kNone) failUnknown(where.path, "there is no " + where.path);
-  auto view = cluster.view();
+  auto view = cluster.viewWithStripes();
   std::vector<FileBlock> blocks;
   StoragePolicy policy;
   uint64_t next = 0;
@@ -160,6 +218,8 @@ int run(const Where& where, bool json) {
     }
     atEnd = answer.getAtEnd() || answer.getRows().size() == 0;
   }
+  std::set<NodeId> silent;
+  for (auto& block : blocks) block.code = askCode(cluster, view, block.id, silent);
   if (json) {
     auto list = Json::array();
     for (auto& block : blocks) list.push_back(blockJson(view, block, policy));
@@ -206,6 +266,7 @@ void addWhere(Tool& tool) {
   verb->footer(
       "Data that has not been synced yet is not shown. A block is MISPLACED if its pool\n"
       "(class/replicas) does not meet the policy; `dfs policy apply` converts it.\n"
+      "For a cold block, a second line has its code and the stores for its fragments.\n"
       "Example:\n"
       "  dfs where /mnt/dfs/file");
   tool.setAction(verb, [&tool, json]() { return run(tool.where, *json); });

@@ -22,6 +22,7 @@ struct Loss {
 std::optional<Loss> lossOf(const Picture& picture, Loss row);
 // By the picture's view and stores; a member that it lacks counts as unreachable. None: a serving
 // member has the row's data. Of `row`, only the row and the holder are used.
+// A cold block is judged by its head and its stripe, and is lost only if it is among `undecodable`.
 
 class LossSet {
   // One loss for each file and holder; for snapshots, one for each block, as they may differ in

@@ -5,12 +5,16 @@
 
 namespace dfs::fsck {
 
+std::string Picture::nameOf(NodeId id) const {
+  auto* node = view.node(id);
+  return node == nullptr ? "?" : node->name;
+}
+
 Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain) {
   Copies copies;
   const Copy* first = nullptr;
   for (auto& m : chain.members) {
-    auto node = picture.view.node(m.node);
-    std::string name = node == nullptr ? "?" : node->name;
+    auto name = picture.nameOf(m.node);
     auto store = picture.stores.find(m.node);
     if (store == picture.stores.end()) {
       copies.away.insert(name + " does not answer");
@@ -27,13 +31,14 @@ Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain) {
       copies.lacking.insert(name);
       continue;
     }
-    ++copies.whole;
+    if (++copies.whole == 1 && copy->second.code) copies.manifest = copy->second;
+    bool isBad = copy->second.isBadReplica();
     copies.longest = std::max(copies.longest, copy->second.length);
     copies.versions += std::to_string(copy->second.version) + " ";
-    copies.bad += copy->second.bad;
+    copies.bad += isBad;
     copies.epoch = std::max(copies.epoch, copy->second.epoch);
-    copies.intact = std::max(copies.intact, copy->second.bad ? copy->second.intact : kBlockBytes);
-    if (copy->second.bad) {
+    copies.intact = std::max(copies.intact, isBad ? copy->second.intact : kBlockBytes);
+    if (isBad) {
       copies.badOn.insert(name);
       continue;  // the marks of lost units change its digest
     }

@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "common/cluster/moment.h"
+#include "tools/fsck/cold_blocks.h"
 #include "tools/rescue/changed_files.h"
 
 #include <algorithm>
@@ -16,21 +17,59 @@ std::string listed(const std::set<std::string>& words) {
   return all;
 }
 
+struct RowReporter {
+  const UsedBlock& used;
+  Problems& problems;
+  bool isOfFragments = false;
+
+  void operator()(const std::string& kind, bool error, std::string one, std::string many,
+                  uint32_t fromByte = 0) const {
+    // An error is told for each file that shares the block.
+    auto& row = used.row;
+    auto key =
+        kind + std::to_string(row.block.value) + (error ? "/" + std::to_string(row.ino.value) : "");
+    bool note = error && used.user == BlockUser::HISTORY && !kind.starts_with("differ");
+    auto severity = note ? Severity::NOTE : error ? Severity::ERROR : Severity::WARNING;
+    problems[key] = {severity,      kj::mv(one), kj::mv(many), row.block,
+                     row.ino.value, row.index,   fromByte,     isOfFragments};
+  }
+};
+
+void compareFragments(const Picture& picture, const ChainInfo& chain, const Copy& manifest,
+                      const RowReporter& say) {
+  auto& row = say.used.row;
+  auto census = countFragments(picture, row.block, manifest);
+  auto readable = readableWith(census.present, manifest);
+  if (manifest.bad) readable = std::min(readable, manifest.intact);
+  std::set<std::string> absent;
+  for (auto id : absentHolders(picture, chain, manifest.code))
+    absent.insert(picture.nameOf(id) + " does not answer");
+  if (isRecoveringManifests(chain)) absent.insert("the chain is recovering its cold blocks");
+  auto away = absent.empty() ? "" : " (" + listed(absent) + ")";
+  // Stores are listed in turn, so a finding counts only if the manifest outlasts all rounds.
+  auto id = std::to_string(manifest.digest) + " ";
+  if (readable < row.end && absent.empty()) {
+    std::string why = " lost: too few good fragments are left";
+    say("undecodable" + id, true, "is" + why, "are" + why, readable);
+  } else if (readable < row.end) {
+    auto why = "cannot be read: too few good fragments are within reach" + away;
+    say("unreachable" + id, false, why, why, readable);
+  } else if (!census.badOn.empty()) {
+    auto on = " a fragment that fails its checksums (" + listed(census.badOn) + ")";
+    say("badFragment" + id, false, "has" + on, "have" + on);
+  } else if (census.good.count() < manifest.code.width()) {
+    auto of = " " + std::to_string(census.good.count()) + " of " +
+              std::to_string(manifest.code.width()) + " fragments" + away;
+    say("fewFragments" + id, false, "has" + of, "have" + of);
+  }
+}
+
 void compareNamed(const Picture& picture, Problems& problems) {
   for (auto& used : picture.used) {
     if (used.user == BlockUser::NOBODY) continue;
     auto& named = used.row;
     auto block = named.block;
-    auto say = [&](const std::string& kind, bool error, std::string one, std::string many,
-                   uint32_t fromByte = 0) {
-      // An error is told for each file that shares the block.
-      auto key =
-          kind + std::to_string(block.value) + (error ? "/" + std::to_string(named.ino.value) : "");
-      bool note = error && used.user == BlockUser::HISTORY && !kind.starts_with("differ");
-      auto severity = note ? Severity::NOTE : error ? Severity::ERROR : Severity::WARNING;
-      problems[key] = {severity,        kj::mv(one), kj::mv(many), block,
-                       named.ino.value, named.index, fromByte};
-    };
+    RowReporter say{used, problems};
     auto chain = picture.view.chain(block.chain());
     if (chain == nullptr) {
       auto where = "on chain " + std::to_string(block.chain().value) + ", which does not exist";
@@ -38,8 +77,15 @@ void compareNamed(const Picture& picture, Problems& problems) {
       continue;
     }
     auto copies = copiesOf(picture, block, *chain);
+    if (copies.manifest)
+      compareFragments(picture, *chain, *copies.manifest, {used, problems, true});
     auto away = listed(copies.away);
     bool cutOff = named.end <= copies.intact && copies.intact < kBlockBytes;  // what is lost
+    if (std::min(copies.longest, copies.intact) < named.end && isRecoveringManifests(*chain)) {
+      std::string why = "cannot be checked: the chain is recovering its cold blocks";
+      say("away", false, why, why);
+      continue;
+    }
     if (copies.whole == 0 && away.empty()) {
       say("lost", true, "is lost: no store has it", "are lost: no store has them");
     } else if (copies.whole == 0) {
@@ -111,23 +157,52 @@ std::set<BlockId> findKeptTails(const Picture& picture, Problems& problems) {
   return kept;
 }
 
+bool isFromBeforeLeap(const Picture& picture, BlockId block) {
+  return leapOf(block.sequence(), kSequenceBits) < leapOf(picture.view.version, kVersionBits);
+}
+
+bool isReferenced(const Picture& picture, BlockId block) {
+  auto named = picture.named.find(block);
+  if (named == picture.named.end()) return false;
+  // Whoever was given its number before the leap has ended with that.
+  return named->second.use != schema::Admin::Use::HANDED_OUT || !isFromBeforeLeap(picture, block);
+}
+
+std::set<BlockId> findLeftoverFragments(const Picture& picture, Problems& problems) {
+  // Returns the blocks whose fragments are kept (N6).
+  std::set<BlockId> kept;
+  for (auto& [block, fragment] : picture.fragments) {
+    bool isNamed = isReferenced(picture, block);
+    if (!isNamed && isFromBeforeLeap(picture, block)) {
+      kept.insert(block);
+      continue;
+    }
+    auto* chain = picture.view.chain(block.chain());
+    if (chain == nullptr || isRecoveringManifests(*chain)) continue;
+    auto copies = copiesOf(picture, block, *chain);
+    if (copies.manifest && copies.manifest->digest == fragment.manifest) continue;
+    if (copies.whole == 0 && isNamed) continue;  // they may be all that is left of it
+    auto key =
+        "leftover" + std::to_string(fragment.manifest) + "@" + std::to_string(fragment.node.value);
+    auto on = " an unused fragment on " + picture.nameOf(fragment.node) +
+              ", from an unfinished conversion or deletion";
+    problems[key] = {Severity::WARNING, "has" + on, "have" + on, block};
+    problems[key].isOfFragments = true;
+  }
+  return kept;
+}
+
 std::set<BlockId> compareStores(const Picture& picture, Problems& problems) {
   // Returns the blocks that are kept (N6).
-  auto leap = leapOf(picture.view.version, kVersionBits);
-  std::set<BlockId> kept;
+  auto kept = findLeftoverFragments(picture, problems);
   for (auto& [id, blocks] : picture.stores) {
     auto node = picture.view.node(id);
     for (auto& [block, copy] : blocks) {
-      bool beforeLeap = leapOf(block.sequence(), kSequenceBits) < leap;
-      auto named = picture.named.find(block);
-      // Whoever was given its number before the leap has ended with that.
-      if (named != picture.named.end() &&
-          !(beforeLeap && named->second.use == schema::Admin::Use::HANDED_OUT))
-        continue;
+      if (isReferenced(picture, block)) continue;
       auto chain = picture.view.chain(block.chain());
       if (chain != nullptr && chain->stateOf(id) == nullptr)
         continue;  // it has moved on, and the store deletes what is left
-      if (beforeLeap) {
+      if (isFromBeforeLeap(picture, block)) {
         kept.insert(block);
         continue;
       }

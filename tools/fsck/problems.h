@@ -18,6 +18,7 @@ struct Problem {
   uint64_t ino = 0;  // of the file that names it; 0: none
   uint64_t index = 0;
   uint32_t fromByte = 0;  // of the block: what lies before it is not affected
+  bool isOfFragments = false;
 };
 using Problems = std::map<std::string, Problem>;  // by a stable key, so that rounds can be compared
 

@@ -16,7 +16,8 @@ void planCopies(const Picture& picture, BlockId block, Repairs& repairs) {
     auto store = picture.stores.find(m.node);
     if (m.state != MemberState::SERVING || store == picture.stores.end()) continue;
     auto copy = store->second.find(block);
-    good[m.node] = copy == store->second.end() || copy->second.bad ? nullptr : &copy->second;
+    bool isGood = copy != store->second.end() && !copy->second.isBadReplica();
+    good[m.node] = isGood ? &copy->second : nullptr;
     if (good[m.node] != nullptr && (!best || rank(m.node).outranks(rank(best)))) best = m.node;
   }
   for (auto& [id, copy] : good) {
@@ -29,6 +30,9 @@ void planCopies(const Picture& picture, BlockId block, Repairs& repairs) {
 std::string Repairs::text() const {
   auto text = std::to_string(copies.size()) + " missing or differing replicas are rebuilt, " +
               std::to_string(unnamed.size()) + " unreferenced blocks are deleted";
+  if (!reconciled.empty())
+    text =
+        "the fragments of " + std::to_string(reconciled.size()) + " blocks are repaired, " + text;
   return kept.empty()
              ? text
              : text + ", and so are the " + std::to_string(kept.size()) + " that were kept";
@@ -37,6 +41,10 @@ std::string Repairs::text() const {
 Repairs planRepairs(const Checked& checked, bool discardKept) {
   Repairs repairs;
   for (auto& [key, p] : checked.problems) {
+    if (p.isOfFragments) {
+      repairs.reconciled.insert(p.block);
+      continue;
+    }
     if (p.ino != 0) planCopies(checked.picture, p.block, repairs);
     if (p.ino == 0 && p.block != BlockId()) repairs.unnamed.insert(p.block);
   }

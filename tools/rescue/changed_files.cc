@@ -6,6 +6,7 @@
 #include "common/text/name_text.h"
 #include "nameserver/meta/block_references.h"
 #include "tools/rescue/found_blocks.h"
+#include "tools/rescue/fragment_list.h"
 #include "tools/rescue/untouched_directory.h"
 
 #include <rpc-schema/storage.capnp.h>
@@ -87,6 +88,8 @@ class ChangedFiles {
       if (page.getAtEnd()) break;
       if (page.getBlocks().size() == 0) co_return;  // it breaks off, so the store is not checked
     }
+    FragmentVisitor visit = [this](auto one) { see(BlockId(one.getBlock()), one.getTagEpoch()); };
+    co_await listFragments(env_, admin, kStoreAnswerMs, visit);
     checked_.insert(node.id);
   }
 

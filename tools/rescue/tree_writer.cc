@@ -39,6 +39,8 @@ const char* wordsOf(FoundBlock::Doubt doubt) {
   if (doubt == FoundBlock::MISSING) return "on none of these stores: filled with zeros";
   if (doubt == FoundBlock::DAMAGED)
     return "damaged in every replica: the bad 4 KiB pieces are filled with zeros";
+  if (doubt == FoundBlock::UNDECODABLE)
+    return "cold, with too few good fragments on these stores: the gaps are filled with zeros";
   if (doubt == FoundBlock::SHORT)
     return "shorter than the metadata says: the rest is filled with zeros";
   return "from a replica that may have missed the last writes";
@@ -194,7 +196,7 @@ void TreeWriter::writeLooseBlocks(bool namesAreOld) {
     auto found = blocks_.read(block, kBlockBytes);
     writeBytes(file, 0, found.bytes);
     must(ftruncate(file, static_cast<off_t>(found.bytes.size())));
-    if (found.doubt == FoundBlock::DAMAGED)
+    if (found.doubt >= FoundBlock::DAMAGED)
       trouble(path, std::string("it is ") + wordsOf(found.doubt));
   }
 }

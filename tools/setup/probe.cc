@@ -3,6 +3,7 @@
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
 #include "common/cluster/leader_link.h"
+#include "common/cluster/stripe_query.h"
 #include "common/host/key_directory.h"
 #include "common/net/trust.h"
 #include "common/net/wire.h"
@@ -279,7 +280,10 @@ std::string Probe::orderStore(const std::vector<std::string>& cluster, uint32_t 
 
 View Probe::view(const std::vector<std::string>& cluster) {
   return withLeader(cluster, [&](auto& door) {
-    return fromWire(await(answerTo(adminOf(door).viewRequest().send())).getView());
+    auto ask = [this](auto call) { return await(answerTo(kj::mv(call))); };
+    auto all = fromWire(ask(adminOf(door).viewRequest().send()).getView());
+    queryStripes(all, adminOf(door), ask);
+    return all;
   });
 }
 

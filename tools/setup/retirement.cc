@@ -19,6 +19,21 @@ using StoreOrder = schema::Admin::Order;
 constexpr uint32_t kElectionWaitMs = 10'000;
 constexpr int kStuckSecMax = 30, kProgressEverySec = 5;
 
+void refuseNeededFragments(const ChainInfo& chain, const std::set<NodeId>& dead,
+                           const std::set<NodeId>& answering) {
+  for (auto& stripe : chain.stripes) {
+    Positions leaving, remaining;
+    for (auto& member : stripe.members) {
+      if (dead.contains(member.node)) leaving.set(member.position);
+      if (answering.contains(member.node)) remaining.set(member.position);
+    }
+    if (leaving.none() || remaining.count() >= stripe.code.data) continue;
+    failCommand(kExitUnsafe,
+                "cold data cannot be decoded without the machine's stores. Start them, or the "
+                "other stores that are down; `dfs node remove --force` gives the data up");
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> withRemembered(std::vector<std::string> nameservers) {
@@ -60,7 +75,9 @@ void Retirement::refuseLastReplicas() {
   auto remains = [&](auto& one) {
     return one.state == MemberState::SERVING && answering.contains(one.node);
   };
-  auto lost = std::ranges::count_if(probe_.view(cluster_.addresses()).chains, [&](auto& chain) {
+  auto view = probe_.view(cluster_.addresses());
+  for (auto& [id, chain] : view.chains) refuseNeededFragments(chain, dead, answering);
+  auto lost = std::ranges::count_if(view.chains, [&](auto& chain) {
     return std::ranges::any_of(chain.second.members, isDead) &&
            std::ranges::none_of(chain.second.members, remains);
   });

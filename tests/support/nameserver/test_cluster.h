@@ -30,7 +30,7 @@ struct FakeState final : public ClusterState, public Replicator {
   std::vector<uint64_t> orphansDeleted;
   std::vector<uint64_t> forgotten;
   uint64_t trimsLeft = 0;
-  uint32_t putChains = 0;
+  uint32_t putChains = 0, dataLosses = 0;
 
   FakeState() {
     now.version = 1;
@@ -87,10 +87,16 @@ struct FakeState final : public ClusterState, public Replicator {
         KJ_REQUIRE(chain.epoch > now.chains[chain.id].epoch);
         now.chains[chain.id] = chain;
       }
+      for (auto r : c.getPutChains().getStripes())
+        now.chains.at(ChainId(r.getChain())).stripes.push_back(fromWire(r));
+      dataLosses += c.getPutChains().getLosesData();
       if (auto count = c.getPutChains().getReplicas()) settings.replicas = count;
       settings.usesClasses = settings.usesClasses || c.getPutChains().getUseClasses();
       now.version += 1;
       putChains += 1;
+    } else if (c.isRaiseFormat()) {
+      now.format = c.getRaiseFormat();
+      now.version += 1;
     } else if (c.isReclaimed()) {
       for (auto b : c.getReclaimed().getBlocks()) freed.erase(BlockId(b));
     } else if (c.isTrim()) {
@@ -140,6 +146,8 @@ struct Daemon {
   uint32_t id = 0;
   kj::Maybe<schema::Registration::Client> registration;
   Errno lastBeat = Errno::OK;
+  std::optional<FragmentBytes> fragments;  // none: it knows no cold blocks
+  StripeReports stripes;
 
   // Of its answers to questions about blocks, each of which has one unit:
   uint32_t inventoryBlocksMax = UINT32_MAX;
@@ -229,6 +237,7 @@ struct TestCluster {
     request.setControl(kj::heap<Control>(d, world.time.timer));
     request.setVersion(d.version);
     request.initHeard().setIndex(d.heard);
+    if (d.fragments) toWire(*d.fragments, request.initFragments(d.fragments->size()));
     return request;
   }
   Errno enroll(uint64_t n) {
@@ -263,6 +272,10 @@ struct TestCluster {
         request.setViewSettled(d.settles ? state.now.version : 0);
         request.setBroken(d.broken.c_str());
         fill(request.initSpace(), d);
+        if (d.fragments) {
+          toWire(*d.fragments, request.getReport().initFragments(d.fragments->size()));
+          toWire(d.stripes, request.getReport().initStripes(d.stripes.size()));
+        }
         KJ_IF_MAYBE(bad, d.bad) {
           auto list = request.initBad(static_cast<uint32_t>(bad->size()));
           uint32_t i = 0;

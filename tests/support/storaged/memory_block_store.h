@@ -121,6 +121,7 @@ class MemoryBlockStore final : public BlockStore {
     auto it = disk_->blocks.find(block);
     return it == disk_->blocks.end() ? UnitSet() : it->second.allocated;
   }
+  UnitSet preallocated(BlockId block) override { return {}; }
   UnitSet lost(BlockId block) override { return {}; }
   kj::Promise<std::vector<SharedUnits>> sharing(BlockId block) override {
     return std::vector<SharedUnits>();
@@ -154,7 +155,9 @@ class MemoryBlockStore final : public BlockStore {
     auto it = disk_->blocks.find(block);
     return it != disk_->blocks.end() && !it->second.synced;
   }
-  kj::Promise<Outcome<kj::Own<BlockInstall>>> install(BlockId block, uint32_t length) override {
+  kj::Promise<Outcome<kj::Own<BlockInstall>>> install(BlockId block, uint32_t length,
+                                                      InstallOptions options) override {
+    KJ_REQUIRE(options.label.empty(), "cold blocks are tested with the real store");
     bool need = disk_->blocks.count(block) == 0;
     if (need && disk_->used() + kBlockBytes > disk_->capacity) {
       return Outcome<kj::Own<BlockInstall>>(Errno::NO_SPACE);

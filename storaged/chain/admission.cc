@@ -1,4 +1,4 @@
-#include "storaged/service/admission.h"
+#include "storaged/chain/admission.h"
 
 #include <kj/debug.h>
 

@@ -1,5 +1,5 @@
 #pragma once
-// Bounds the bytes of client writes that this daemon holds in memory.
+// Bounds what this daemon holds in memory: bytes of client writes, or blocks that are worked on.
 //
 // Thread: the daemon's loop. Owner: Server; outlives every connection and every Room.
 // Invariants:

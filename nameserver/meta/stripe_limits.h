@@ -1,0 +1,16 @@
+#pragma once
+// What bounds a chain's stripes, and the messages that carry them.
+
+#include "common/cluster/view.h"
+
+namespace dfs {
+
+inline constexpr size_t kStripeMembersMax = 64;  // PERSISTED: a command with more is refused
+
+inline size_t stripeWireBytes(const ChainInfo& chain) {  // at most
+  size_t bytes = 0;
+  for (auto& stripe : chain.stripes) bytes += 80 + 8 * stripe.members.size();
+  return bytes;
+}
+
+}  // namespace dfs

@@ -1,0 +1,60 @@
+#pragma once
+// The labels of cold blocks and of fragments (Z1, Z2). Persisted, and between stores;
+// storaged/coding/block_coder_test.cc has the golden bytes.
+//
+// A block is padded with zeros and cut into at most kChunksMax chunks of whole units. Each data
+// fragment is a run of chunks, and all fragments have the same size.
+//
+// Thread: any; values.
+
+#include "common/base/erasure_code.h"
+#include "storaged/block/block_store.h"
+
+#include <optional>
+
+namespace dfs {
+
+struct Manifest {
+  static constexpr uint32_t kChunksMax = 64;
+
+  BlockId block;
+  ErasureCode code;
+  BlockVersion tag;  // that the block has when it becomes cold
+  uint32_t length = 0;
+  UnitSet filled = {}, allocated = {};  // as in BlockStore
+  std::vector<uint64_t> chunkSums = {};
+  std::vector<uint64_t> fragmentSums = {};  // by position
+
+  uint32_t chunkBytes() const {
+    return (unitsUpTo(length) + kChunksMax - 1) / kChunksMax * kUnitBytes;
+  }
+  uint32_t chunks() const { return (length + chunkBytes() - 1) / chunkBytes(); }
+  uint32_t fragmentBytes() const { return (chunks() + code.data - 1) / code.data * chunkBytes(); }
+
+  std::string encode() const;
+  static std::optional<Manifest> decode(const std::string& label);  // none: it is malformed
+  static uint64_t idOf(const std::string& label);
+  uint64_t id() const { return idOf(encode()); }  // equal only for equal manifests
+};
+
+struct FragmentLabel {
+  Manifest manifest;
+  uint8_t position = 0;
+  uint64_t sealedIn = 0;  // an epoch of the chain; 0: it is not sealed (Z9)
+
+  std::string encode() const;
+  static std::optional<FragmentLabel> decode(const std::string& label);
+};
+
+inline std::string labelFromWire(Bytes data) {
+  return {data.begin(), data.end()};
+}
+
+inline Bytes labelToWire(const std::string& label) {
+  return kj::arrayPtr(label.data(), label.size()).asBytes();
+}
+
+bool isValidState(BlockId block, const StoredBlock& state);  // it has no label, or its own manifest
+std::optional<Manifest> manifestOf(BlockStore& store, BlockId block);  // none: it is not cold
+
+}  // namespace dfs

@@ -1,0 +1,40 @@
+#pragma once
+// Turns a block's replicas into fragments (Z4) and back (Z6), at its head.
+//
+// Thread: the loop's. Owner: ColdData. Calls are not cancelled.
+// Errors: as in ChainUpdater; NO_SPACE; AGAIN, a member of the chain or the stripe is missing.
+
+#include "storaged/cold/stripe_monitor.h"
+
+namespace dfs {
+
+class BlockConverter {
+ public:
+  BlockConverter(const ColdParts& parts, StripeMonitor& monitor);
+  KJ_DISALLOW_COPY(BlockConverter);
+
+  Task<bool> isSuitable(BlockId block);  // for encoding (Z3)
+  Task<Errno> encode(BlockId block, BlockVersion expected, ErasureCode code);
+
+  enum class Losses { ACCEPTED, REFUSED };
+  Task<Errno> restore(BlockId block, BlockVersion expected, uint32_t lengthMax, Losses losses);
+  // The replicas end at `lengthMax`. NO_BLOCK: they would have lost units, and must not.
+
+  uint64_t encodedBlocks() const { return encoded_; }
+  uint64_t restoredBlocks() const { return restored_; }
+
+ private:
+  using Seen = ChainUpdater::Seen;  // by reference: it lives in the caller
+  std::vector<NodeId> targetsFor(const Seen& seen, ErasureCode code);  // all, or none
+  Task<Outcome<kj::Array<kj::byte>>> readReplica(const Seen& seen);
+  Task<Errno> distribute(const Seen& seen, Manifest manifest, Bytes data,
+                         std::vector<NodeId> targets);
+  Task<Errno> unseal(const Seen& seen);
+
+  const ColdParts parts_;
+  StripeMonitor& monitor_;
+  Admission restoring_;
+  uint64_t encoded_ = 0, restored_ = 0;
+};
+
+}  // namespace dfs

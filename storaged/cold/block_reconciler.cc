@@ -1,0 +1,233 @@
+#include "storaged/cold/block_reconciler.h"
+
+#include "common/base/shared_bytes.h"
+#include "storaged/coding/block_coder.h"
+
+namespace dfs {
+
+Task<Findings> BlockReconciler::run(std::set<NodeId>& silent) {
+  auto lock = co_await parts_.fragmentLocks.exclusive(block_);
+  auto seen = co_await parts_.updater.look(block_);
+  const auto* stripe = parts_.keeper.stripe({block_.chain(), code_});
+  if (!seen.ok() || stripe == nullptr || parts_.keeper.epochOf(block_.chain()) != seen->epoch)
+    co_return Findings::unknown();
+  seen_ = kj::mv(*seen);
+  chain_ = *parts_.keeper.view().chain(block_.chain());
+  IdRange range{BlockId(block_.value - 1), block_};
+  auto listing = co_await listStripe(parts_.client, *stripe, seen_.epoch, range, silent);
+  holdings_ = listing.of(block_);
+  if (!findings().needsWork) co_return findings();
+
+  auto err = co_await settleAbsent();
+  if (err == Errno::OK) err = co_await recoverManifest();
+  bool hasFailed = err != Errno::OK;
+  mayLackManifest_ |= hasFailed;
+  // While clients wait for manifests, nothing else is done.
+  if (!hasFailed && manifestsLostAt(chain_) == 0) {
+    for (auto step : {&BlockReconciler::dropSuperseded, &BlockReconciler::fillTargets,
+                      &BlockReconciler::emptySources}) {
+      err = co_await (this->*step)();
+      hasFailed |= err != Errno::OK;
+    }
+  }
+  auto found = findings();
+  found.hasFailed = hasFailed;
+  co_return found;
+}
+
+Findings BlockReconciler::findings() const {
+  auto found = assess(code_, holdings_, manifestId(), seen_.epoch);
+  found.mayLackManifests |= mayLackManifest_;
+  if (isBeyondRepair_) {
+    // Nothing will bring those positions back, so nobody is to wait for them.
+    found.incomplete &= ~found.degraded;
+    found.degraded.reset();
+  }
+  return found;
+}
+
+std::optional<uint64_t> BlockReconciler::manifestId() const {
+  if (!seen_.manifest || seen_.manifest->code != code_) return std::nullopt;
+  return Manifest::idOf(seen_.stored.label);
+}
+
+bool BlockReconciler::isSuperseded(const Holding& one) const {
+  // A still later tag means that the chain has lost updates. Such a fragment stays, for a rescue.
+  return one.fragment && one.fragment->ref.manifest != manifestId() &&
+         seen_.stored.at.version != 0 && !older(following(seen_.stored.at), one.fragment->tag);
+}
+
+Holding& BlockReconciler::targetOf(const Holding& one) {
+  return *std::ranges::find_if(holdings_, [&](const Holding& other) {
+    return other.isTarget && other.member.position == one.member.position;
+  });
+}
+
+Task<Errno> BlockReconciler::lookAgain() {
+  auto seen = co_await parts_.updater.look(block_);
+  if (!seen.ok() || seen->epoch != seen_.epoch) co_return Errno::WRONG_EPOCH;
+  seen_ = kj::mv(*seen);
+  co_return Errno::OK;
+}
+
+// --- the steps ---
+
+Task<Errno> BlockReconciler::settleAbsent() {
+  if (seen_.stored.at.version != 0) co_return Errno::OK;
+  auto fate = co_await askFate_(block_);
+  if (!fate.ok()) co_return fate.err();
+  bool wasHere = manifestsLostAt(chain_) == 0 && std::ranges::any_of(holdings_, [this](auto& one) {
+                   return one.fragment && one.fragment->isSealedInGenerationOf(seen_.epoch);
+                 });
+  if (*fate != BlockFate::FREED && !(*fate == BlockFate::KEPT && wasHere)) co_return Errno::OK;
+  kj::Vector<kj::Promise<Errno>> calls;
+  for (auto& one : holdings_) {
+    if (one.fragment) calls.add(remove(one));
+  }
+  co_return co_await firstFailure(kj::mv(calls));
+}
+
+Task<Errno> BlockReconciler::recoverManifest() {
+  std::map<uint64_t, Positions> seals;
+  const Holding* newest = nullptr;
+  for (const auto& one : holdings_) {
+    const auto& fragment = one.fragment;
+    if (!fragment || fragment->sealedIn == 0 || one.member.isStale) continue;
+    if (!older(seen_.stored.at, fragment->tag)) continue;
+    bool suffices = seals[fragment->ref.manifest].set(one.member.position).count() >= code_.data;
+    if (suffices && (newest == nullptr || older(newest->fragment->tag, fragment->tag)))
+      newest = &one;
+  }
+  if (newest == nullptr) {
+    for (const auto& entry : seals)
+      mayLackManifest_ |= (entry.second | silentPositions(holdings_)).count() >= code_.data;
+    co_return Errno::OK;
+  }
+  auto manifest = co_await parts_.client.manifest(address(*newest), newest->fragment->ref);
+  if (!manifest.ok()) co_return manifest.err();
+  auto err = co_await parts_.updater.makeCold(seen_, kj::mv(*manifest));
+  if (err == Errno::BUSY) co_return Errno::OK;  // the replicas have the same bytes
+  if (err == Errno::OK) err = co_await lookAgain();
+  if (err == Errno::OK) err = co_await parts_.updater.sync(seen_);
+  co_return err;
+}
+
+Task<Errno> BlockReconciler::dropSuperseded() {
+  // A block that is cold again has been synced on all members since it had an earlier manifest.
+  bool mayDelete = chain_.servingCount() == chain_.members.size() || seen_.manifest;
+  std::vector<Holding*> superseded;
+  for (auto& one : holdings_) {
+    if (isSuperseded(one) && (mayDelete || one.fragment->sealedIn != 0)) superseded.push_back(&one);
+  }
+  if (superseded.empty()) co_return Errno::OK;
+  auto isPassed = [this](const Holding* one) { return older(one->fragment->tag, seen_.stored.at); };
+  auto err = Errno::OK;
+  while (err == Errno::OK && mayDelete && !std::ranges::all_of(superseded, isPassed)) {
+    err = co_await parts_.updater.raiseVersion(seen_);
+    if (err == Errno::OK || err == Errno::STALE) err = co_await lookAgain();
+    if (seen_.stored.at.version == 0) err = Errno::STALE;  // freed meanwhile
+  }
+  if (err == Errno::OK) err = co_await parts_.updater.sync(seen_);
+  if (err != Errno::OK) co_return err;
+  kj::Vector<kj::Promise<Errno>> calls;
+  for (auto* one : superseded) calls.add(mayDelete ? remove(*one) : seal(*one, false));
+  co_return co_await firstFailure(kj::mv(calls));
+}
+
+Task<Errno> BlockReconciler::fillTargets() {
+  auto id = manifestId();
+  if (!id) co_return Errno::OK;
+  auto err = co_await parts_.updater.sync(seen_);  // before anything is sealed
+  if (err != Errno::OK) co_return err;
+  for (auto& one : holdings_) {
+    auto& target = targetOf(one);
+    if (one.hasGood(*id) && target.hasAnswered && !target.hasGood(*id))
+      (void)co_await copy(one, target, true);  // or else it is rebuilt
+  }
+  kj::Vector<kj::Promise<Errno>> calls;
+  for (auto& one : holdings_) {
+    if (one.isTarget && one.has(*id) && !one.fragment->isSealedInGenerationOf(seen_.epoch))
+      calls.add(seal(one, true));
+  }
+  auto found = findings();
+  if (found.needsCopy || found.degraded.count() > code_.parity) calls.add(rebuild());
+  co_return co_await firstFailure(kj::mv(calls));
+}
+
+Task<Errno> BlockReconciler::rebuild() {
+  auto manifest = seen_.manifest.value();
+  auto bytes = co_await parts_.reader.readUpTo(manifest, manifest.length);
+  if (!bytes.ok()) co_return bytes.err();
+  if (bytes->lost.any()) {
+    auto fate = co_await askFate_(block_);
+    if (!fate.ok()) co_return fate.err();
+    isBeyondRepair_ = true;
+    if (*fate == BlockFate::NAMED) lost_ = bytes->lost;
+    co_return Errno::OK;
+  }
+  auto fragments = encodeBlock(manifest, bytes->data);
+  auto id = manifest.id();
+  KJ_ASSERT(id == manifestId().value(), "a block encodes differently than before", block_);
+  kj::Vector<kj::Promise<Errno>> calls;
+  for (auto& one : holdings_) {
+    if (one.isTarget && one.hasAnswered && !one.hasGood(id))
+      calls.add(put(one, manifest, fragments[one.member.position], true));
+  }
+  co_return co_await firstFailure(kj::mv(calls));
+}
+
+Task<Errno> BlockReconciler::emptySources() {
+  for (auto& one : holdings_) {
+    auto& target = targetOf(one);
+    if (one.isTarget || !one.fragment || !target.hasAnswered || isSuperseded(one)) continue;
+    auto id = one.fragment->ref.manifest;
+    auto err = Errno::OK;
+    if (id != manifestId() && !target.fragment && !one.fragment->isBad && !mayLackManifest_)
+      err = co_await copy(one, target, false);
+    bool keepsSeal = id == manifestId() || mayLackManifest_;
+    if (target.hasGood(id) && (!keepsSeal || target.fragment->sealedIn != 0))
+      err = co_await remove(one);
+    if (err != Errno::OK) co_return err;
+  }
+  co_return Errno::OK;
+}
+
+// --- single fragments ---
+
+Task<Errno> BlockReconciler::copy(Holding& from, Holding& to, bool sealed) {
+  auto ref = from.fragment->ref;
+  auto manifest = co_await parts_.client.manifest(address(from), ref);
+  if (!manifest.ok()) co_return manifest.err();
+  auto size = manifest->fragmentBytes();
+  auto data = sharedBytes(size);
+  for (uint32_t at = 0; at < size; at += kReadBytesMax) {
+    BlockSpan span{at, std::min(kReadBytesMax, size - at)};
+    auto piece = co_await parts_.client.read(address(from), ref, span);
+    if (!piece.ok()) co_return piece.err();
+    std::ranges::copy(piece->data, &data[at]);
+  }
+  co_return co_await put(to, kj::mv(*manifest), data, sealed);
+}
+
+Task<Errno> BlockReconciler::put(Holding& to, Manifest manifest, Bytes data, bool sealed) {
+  FragmentLabel label{manifest, to.member.position, sealed ? seen_.epoch : 0};
+  auto err = co_await parts_.client.put(address(to), label, data);
+  if (err == Errno::OK)
+    to.fragment = {FragmentRef::of(manifest, label.position), manifest.tag, label.sealedIn};
+  co_return err;
+}
+
+Task<Errno> BlockReconciler::seal(Holding& at, bool sealed) {
+  auto err = co_await parts_.client.seal(address(at), at.fragment->ref, sealed);
+  if (err == Errno::OK) at.fragment->sealedIn = sealed ? seen_.epoch : 0;
+  co_return err;
+}
+
+Task<Errno> BlockReconciler::remove(Holding& at) {
+  std::vector refs{at.fragment->ref};
+  auto err = co_await parts_.client.remove(address(at), kj::mv(refs));
+  if (err == Errno::OK) at.fragment.reset();
+  co_return err;
+}
+
+}  // namespace dfs

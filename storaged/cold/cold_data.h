@@ -1,0 +1,37 @@
+#pragma once
+// Cold blocks and fragments at one store, put together.
+//
+// Thread: the loop's. Owner: Server. Members refer only to those above them.
+
+#include "storaged/cold/call_order.h"
+#include "storaged/cold/conversion_queue.h"
+
+namespace dfs {
+
+struct ColdData {
+  ColdData(const ReplicaParts& chain, Replication& replication, RepairPace& pace, AskFate askFate)
+      : fragments(chain.env.clock, chain.store, chain.locks, chain.bad),
+        order(chain.keeper),
+        fragmentLocks(chain.store),
+        client(chain.env, chain.keeper, fragments),
+        reader(chain.env.clock, chain.keeper, client),
+        updater(chain, replication, client),
+        parts{chain.env,     chain.keeper, chain.store, chain.bad, pace,
+              fragmentLocks, client,       reader,      updater},
+        monitor(parts, kj::mv(askFate)),
+        converter(parts, monitor),
+        queue(parts, converter) {}
+
+  FragmentStore fragments;
+  CallOrder order;
+  UpdateLocks fragmentLocks;
+  FragmentClient client;
+  StripeReader reader;
+  ChainUpdater updater;
+  const ColdParts parts;
+  StripeMonitor monitor;
+  BlockConverter converter;
+  ConversionQueue queue;
+};
+
+}  // namespace dfs

@@ -1,0 +1,54 @@
+#pragma once
+// The calls of schema::Fragments, to any store including this one. They have connections of their
+// own, so that fragments do not hold up clients' writes.
+//
+// Thread: the loop's. Owner: ColdData.
+// Errors: the peer's, or AGAIN if it is offline or silent. A call that has ended or was cancelled
+// sends nothing any more.
+
+#include "storaged/chain/peers.h"
+#include "storaged/cold/fragment_store.h"
+
+namespace dfs {
+
+class FragmentClient {
+ public:
+  FragmentClient(Env& env, ViewKeeper& keeper, FragmentStore& local)
+      : env_(env), keeper_(keeper), local_(local), peers_(env, keeper) {}
+  KJ_DISALLOW_COPY(FragmentClient);
+  void setOwnService(schema::Fragments::Client service) { own_ = kj::mv(service); }
+
+  struct To {
+    NodeId node;
+    uint64_t epoch;  // of the chain, as the caller saw it when it decided on the call
+  };
+  kj::Promise<Outcome<BlockPiece>> read(To to, FragmentRef ref, BlockSpan span);
+  // All of the span. Its sums are passed on unverified.
+  kj::Promise<Outcome<Manifest>> manifest(To to, FragmentRef ref);
+  kj::Promise<Outcome<FragmentPage>> list(To to, FragmentRef above, BlockId upTo);
+  kj::Promise<Errno> put(To to, FragmentLabel label, Bytes data);  // which outlives the call
+  kj::Promise<Errno> seal(To to, FragmentRef ref, bool sealed);
+  kj::Promise<Errno> remove(To to, std::vector<FragmentRef> refs);
+  kj::Promise<Errno> syncChain(To to, ChainId chain);
+  void suspect(BlockId block);  // to its head, in the background
+
+ private:
+  using Service = schema::Fragments::Client;
+  template <typename Result, typename Send> kj::Promise<Result> call(NodeId node, Send send);
+  template <typename Results, typename Make>
+  Task<capnp::Response<Results>> inOrder(uint64_t epoch, Make makeRequest);
+  Task<Errno> upload(Service service, uint64_t epoch, FragmentLabel label, Bytes data);
+  Task<void> untilOffline(NodeId node);
+
+  Env& env_;
+  ViewKeeper& keeper_;
+  FragmentStore& local_;
+  Peers peers_;
+  Service own_ = nullptr;
+  uint64_t sequence_ = 0;
+  BackgroundTasks tasks_{"a bad fragment was not reported"};
+};
+
+Task<Errno> firstFailure(kj::Vector<kj::Promise<Errno>> calls);  // when all have ended; or OK
+
+}  // namespace dfs

@@ -1,0 +1,49 @@
+#pragma once
+// The fragments on this store (Z2).
+//
+// Each position of a stripe gets a number of its own among the chain ids above kLastBlock, and a
+// fragment's key is that with its block's sequence. A start learns the numbers from the labels.
+//
+// Thread: the loop's. Owner: ColdData. Changes are durable with the store's next sync.
+// Errors: as in schema::Fragments.
+
+#include "storaged/chain/bad_blocks.h"
+#include "storaged/chain/block_page.h"
+#include "storaged/cold/fragment.h"
+
+namespace dfs {
+
+class FragmentStore {
+ public:
+  FragmentStore(Clock& clock, BlockStore& store, UpdateLocks& locks, BadBlocks& bad)
+      : clock_(clock), store_(store), locks_(locks), bad_(bad) {}
+  KJ_DISALLOW_COPY(FragmentStore);
+
+  Task<void> load();  // before any other call
+
+  Task<Outcome<BlockPiece>> read(FragmentRef ref, BlockSpan span);
+  Task<Outcome<Manifest>> manifest(FragmentRef ref);
+  Task<FragmentPage> list(FragmentRef above, BlockId upTo);  // of that position
+  Task<FragmentPage> listKeys(IdRange keys);
+  std::optional<FragmentLabel> labelAt(BlockId key);
+  FragmentBytes held();
+
+  Task<Errno> put(FragmentLabel label, Bytes data);  // which outlives the call
+  Task<Errno> seal(FragmentRef ref, uint64_t sealedIn);
+  Task<Errno> remove(FragmentRef ref);
+  Task<Errno> removeAllOf(BlockId freed);
+
+ private:
+  BlockId keyOf(const FragmentRef& ref) const;  // 0: it has never had that position
+  bool addPosition(StripePosition place);       // false: no number is left
+  std::optional<FragmentLabel> find(const FragmentRef& ref);
+
+  Clock& clock_;
+  BlockStore& store_;
+  UpdateLocks& locks_;
+  BadBlocks& bad_;
+  std::map<StripePosition, ChainId> numbers_;
+  std::set<ChainId> taken_;  // their values
+};
+
+}  // namespace dfs

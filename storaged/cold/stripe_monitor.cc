@@ -1,0 +1,223 @@
+#include "storaged/cold/stripe_monitor.h"
+
+namespace dfs {
+namespace {
+
+constexpr size_t kReconciledAtOnce = 4;
+constexpr uint64_t kScheduleMs = 250;
+constexpr uint64_t kReleaseWaitMs = 2'000;
+
+}  // namespace
+
+struct StripeMonitor::Pass {
+  StripeId id;
+  uint64_t generation;
+  IdRange left = idsOf(id.chain);
+  std::set<NodeId> silent = {};
+  std::map<BlockId, Findings> work = {};  // of the last page
+  uint64_t coldBlocks = 0;
+};
+
+StripeMonitor::StripeMonitor(const ColdParts& parts, AskFate askFate)
+    : parts_(parts), askFate_(kj::mv(askFate)), turns_(kReconciledAtOnce, UINT32_MAX) {
+  parts_.keeper.onInstall([this]() { viewChanged(); });
+  tasks_.add(schedule());
+}
+
+void StripeMonitor::viewChanged() {
+  auto& keeper = parts_.keeper;
+  for (auto chain : keeper.reconfigured()) {
+    for (const auto& stripe : keeper.view().chain(chain)->stripes) stateOf({chain, stripe.code});
+  }
+  for (auto& [id, entry] : stripes_) {
+    if (keeper.stripe(id) != nullptr && keeper.isHead(id.chain)) {
+      entry.state.see(keeper.view(), *keeper.view().chain(id.chain));
+    } else {
+      entry.state.retire();
+    }
+  }
+  if (!stripes_.empty()) due_.wake();
+}
+
+std::vector<StripeId> StripeMonitor::activeIn(ChainId chain) const {
+  std::vector<StripeId> ids;
+  for (auto at = stripes_.lower_bound({chain, {}}); at != stripes_.end(); ++at) {
+    if (at->first.chain != chain) break;
+    if (at->second.state.isActive()) ids.push_back(at->first);
+  }
+  return ids;
+}
+
+StripeReports StripeMonitor::reports() {
+  StripeReports all;
+  for (auto& [id, entry] : stripes_) {
+    if (entry.state.isActive()) all[id] = entry.state.report(id.code);
+  }
+  return all;
+}
+
+std::optional<uint32_t> StripeMonitor::lostFrom(const Manifest& manifest) {
+  StripeId id{manifest.block.chain(), manifest.code};
+  if (!parts_.keeper.isHead(id.chain)) return std::nullopt;
+  return parts_.keeper.stripe(id) == nullptr ? 0 : stateOf(id).lostFrom(manifest.block);
+}
+
+// --- passes ---
+
+Task<void> StripeMonitor::schedule() {
+  co_await due_.next();
+  for (;;) {
+    for (auto& [id, entry] : stripes_) {
+      if (!parts_.keeper.mayServe() || !parts_.keeper.serves(id.chain)) continue;
+      if (!entry.isPassing && entry.state.isPassDue(now())) tasks_.add(pass(id));
+      if (!entry.isChecking && entry.state.hasSuspects()) tasks_.add(checkSuspects(id));
+    }
+    auto tick = parts_.env.clock.timer().afterDelay(kScheduleMs * kj::MILLISECONDS);
+    co_await tick.exclusiveJoin(due_.next());
+  }
+}
+
+Task<void> StripeMonitor::pass(StripeId id) {
+  auto& entry = stripes_.at(id);
+  auto& state = entry.state;
+  entry.isPassing = true;
+  KJ_DEFER(entry.isPassing = false);
+  auto beganMs = now();
+  state.beginPass(beganMs);
+  Pass pass{id, state.generation()};
+  while (pass.left.above < pass.left.upTo) {
+    co_await comparePage(pass);
+    auto work = std::exchange(pass.work, {});
+    for (const auto& one : work) {
+      if (one.second.needsCopy) co_await parts_.pace.turn();
+      if (state.generation() != pass.generation) break;
+      (void)co_await reconcileIn(id, one.first, pass.silent);
+    }
+    if (state.generation() != pass.generation) co_return;
+  }
+  state.endPass(now(), now() - beganMs, pass.coldBlocks);
+}
+
+Task<void> StripeMonitor::comparePage(Pass& pass) {
+  // The chain's blocks come first: one that becomes cold later has its fragments listed, or gets them
+  // from an encoding that reconciles it.
+  auto turn = co_await turns_.reserve(1);
+  auto id = pass.id;
+  auto& state = stateOf(id);
+  auto range = pass.left;
+  auto page = co_await readBlockPage(parts_.env.clock, parts_.store, range, kInventoryBlocksMax,
+                                     Digests::WITHOUT);
+  if (state.generation() != pass.generation) co_return;
+  if (!page.atEnd) range.upTo = page.blocks.rbegin()->first;
+  auto epoch = parts_.keeper.epochOf(id.chain);
+  auto listing =
+      co_await listStripe(parts_.client, *parts_.keeper.stripe(id), epoch, range, pass.silent);
+  pass.left.above = listing.upTo;
+
+  std::map<BlockId, std::optional<uint64_t>> manifests;
+  for (const auto& entry : listing.blocks) manifests.try_emplace(entry.first);
+  for (const auto& [block, listed] : page.blocks) {
+    if (block > listing.upTo) break;
+    auto manifest = Manifest::decode(listed.state.label);
+    if (manifest && manifest->code == id.code) manifests[block] = manifest->id();
+  }
+  auto settled = assess(id.code, listing.none, std::nullopt, epoch);
+  for (auto [block, manifest] : manifests) {
+    pass.coldBlocks += manifest.has_value();
+    auto found = assess(id.code, listing.of(block), manifest, epoch);
+    if (found.needsWork || state.lostFrom(block)) {
+      pass.work[block] = found;
+    } else {
+      settled.add(found);
+    }
+  }
+  note(id, settled, pass.silent);
+}
+
+void StripeMonitor::note(StripeId id, Findings found, const std::set<NodeId>& silent) {
+  // The return of a member that is offline causes a pass anyway.
+  for (auto node : silent) found.hasFailed |= parts_.keeper.isOnline(node);
+  stateOf(id).note(found, now());
+}
+
+// --- single blocks ---
+
+Task<Findings> StripeMonitor::reconcileIn(StripeId id, BlockId block, std::set<NodeId>& silent) {
+  auto turn = co_await turns_.reserve(1);
+  auto& state = stateOf(id);
+  auto generation = state.generation();
+  BlockReconciler reconciler(parts_, askFate_, block, id.code);
+  auto tried = co_await attempt(kj::Promise<Findings>(reconciler.run(silent)));
+  KJ_IF_MAYBE(e, tried.failure) KJ_LOG(ERROR, "a cold block cannot be reconciled", block, *e);
+  auto found = tried.value.orDefault(Findings::unknown());
+  if (state.generation() != generation) {
+    if (state.isActive()) state.suspect(block);
+    co_return Findings::unknown();
+  }
+  if (!found.hasFailed || reconciler.lost().any()) state.noteLost(block, reconciler.lost());
+  note(id, found, silent);
+  co_return found;
+}
+
+void StripeMonitor::suspect(BlockId block) {
+  for (auto id : activeIn(block.chain())) stateOf(id).suspect(block);
+}
+
+Task<void> StripeMonitor::checkSuspects(StripeId id) {
+  auto& entry = stripes_.at(id);
+  entry.isChecking = true;
+  KJ_DEFER(entry.isChecking = false);
+  std::set<NodeId> silent;
+  for (auto generation = entry.state.generation(); auto block = entry.state.takeSuspect();) {
+    if (generation != entry.state.generation()) silent.clear();
+    generation = entry.state.generation();
+    (void)co_await reconcileIn(id, *block, silent);
+  }
+}
+
+Task<Errno> StripeMonitor::reconcile(BlockId block) {
+  if (!parts_.keeper.isHead(block.chain())) co_return Errno::WRONG_EPOCH;
+  auto result = Errno::OK;
+  auto ids = activeIn(block.chain());
+  for (auto id : ids) {
+    std::set<NodeId> silent;
+    auto found = co_await reconcileIn(id, block, silent);
+    if (!found.hasFailed && stateOf(id).lostFrom(block)) co_return Errno::CORRUPT;
+    if (found.hasFailed || found.needsWork || found.degraded.any()) result = Errno::AGAIN;
+  }
+  co_return result;
+}
+
+kj::Promise<void> StripeMonitor::release(const Freed& freed) {
+  std::map<std::pair<NodeId, ChainId>, std::vector<FragmentRef>> removals;
+  for (const auto& [block, manifest] : freed) {
+    for (auto id : activeIn(block.chain())) {
+      auto& state = stateOf(id);
+      if (state.hasLeftovers() || parts_.fragmentLocks.updated(block)) state.suspect(block);
+      if (!manifest || manifest->code != id.code) continue;
+      state.noteLost(block, {});
+      state.noteColdBlocks(-1);
+      auto ref = FragmentRef::of(*manifest, 0);
+      for (auto member : parts_.keeper.stripe(id)->members) {
+        ref.position = member.position;
+        removals[{member.node, id.chain}].push_back(ref);
+      }
+    }
+  }
+  if (removals.empty()) return kj::READY_NOW;
+  kj::Vector<kj::Promise<void>> calls;
+  for (auto& [to, refs] : removals) calls.add(removeFreed(to.first, kj::mv(refs)));
+  auto all = kj::joinPromises(calls.releaseAsArray()).fork();
+  tasks_.add(all.addBranch());
+  return all.addBranch().exclusiveJoin(
+      parts_.env.clock.timer().afterDelay(kReleaseWaitMs * kj::MILLISECONDS));
+}
+
+Task<void> StripeMonitor::removeFreed(NodeId node, std::vector<FragmentRef> refs) {
+  FragmentClient::To to{node, parts_.keeper.epochOf(refs[0].block.chain())};
+  auto err = co_await parts_.client.remove(to, refs);
+  if (err == Errno::OK || !parts_.keeper.isOnline(node)) co_return;
+  for (const auto& ref : refs) suspect(ref.block);
+}
+
+}  // namespace dfs

@@ -1,0 +1,51 @@
+#pragma once
+// Reads cold blocks from their fragments, and decodes around those that are late, missing or bad (Z5).
+//
+// Thread: the loop's. Owner: ColdData. It takes no lock of a block.
+// Errors: AGAIN, a store that did not answer may have what is needed; IO, fragments that match their
+// own checksums do not match the manifest.
+
+#include "storaged/cold/fragment_client.h"
+
+namespace dfs {
+
+struct BlockBytes {
+  uint32_t offset = 0;  // in the block
+  kj::Array<kj::byte> data = {};
+  UnitSet lost = {};  // no store has them; zeros in `data`
+};
+
+class StripeReader {
+ public:
+  StripeReader(Clock& clock, ViewKeeper& keeper, FragmentClient& client)
+      : clock_(clock), keeper_(keeper), client_(client) {}
+  KJ_DISALLOW_COPY(StripeReader);
+
+  Task<Outcome<BlockPiece>> read(Manifest manifest, BlockSpan span);
+  // As BlockStore::read. CORRUPT: a part is lost, unless the block has another manifest by now.
+  Task<Outcome<BlockBytes>> readUpTo(Manifest manifest, uint32_t length);
+
+  uint64_t decodedBytes() const { return decodedBytes_; }
+
+ private:
+  struct Source;
+  struct Gathered;
+
+  // The references live in the two calls above. Each span here is within a fragment.
+  Source sourceOf(Manifest manifest);
+  Task<Outcome<BlockPiece>> readFragment(Source& source, uint8_t position, BlockSpan span);
+  Task<Errno> assemble(Source& source, BlockSpan chunks, BlockBytes& into);
+  Errno fillIn(const Source& source, const Gathered& found, uint8_t position, BlockSpan chunks,
+               BlockBytes& into);
+  Task<Gathered> gather(const Source& source, std::vector<StripeMember> members, BlockSpan span,
+                        size_t wanted, bool waitsForLate);
+  bool mayBeElsewhere(const Source& source);
+
+  Clock& clock_;
+  ViewKeeper& keeper_;
+  FragmentClient& client_;
+  std::map<NodeId, uint64_t> avoidedUntilMs_;  // stores that were late are asked last
+  uint64_t decodedBytes_ = 0;
+};
+
+}  // namespace dfs

@@ -1,0 +1,62 @@
+#pragma once
+// What a head knows of one of its stripes, and what it may report of that. Nothing is stored.
+//
+// Thread: the loop's. Owner: StripeMonitor. Invariants:
+//   1. The report rests only on a pass that began after the last change of members.
+//   2. In an epoch in which it has reported the stripe clean, no member counts as stale here: the
+//      leader may act on that report at any time.
+
+#include "storaged/cold/holdings.h"
+
+namespace dfs {
+
+class StripeState {
+ public:
+  static constexpr uint64_t kPassPeriodMs = 3'600'000;
+  static constexpr size_t kSuspectsMax = 4096;  // more cause a pass
+
+  void see(const View& view, const ChainInfo& chain);  // in each view in which this is the head
+  void retire();                                       // in any other
+  bool isActive() const { return setting_.has_value(); }
+  uint64_t generation() const { return generation_; }  // rises with each change of members
+
+  bool isPassDue(uint64_t nowMs) const { return isActive() && nowMs >= passDueMs_; }
+  void requestPass() { passDueMs_ = 0; }
+  void beginPass(uint64_t nowMs);
+  void endPass(uint64_t nowMs, uint64_t tookMs, uint64_t coldBlocks);  // of this generation
+  void note(const Findings& found, uint64_t nowMs);                    // in a pass, or outside
+  void noteLost(BlockId block, const UnitSet& units);
+  void noteColdBlocks(int change);
+
+  void suspect(BlockId block);
+  std::optional<BlockId> takeSuspect();  // it counts as unchecked until the next call
+  bool hasSuspects() const { return !suspects_.empty(); }
+  bool hasLeftovers() const { return found_.hasLeftovers; }
+  std::optional<uint32_t> lostFrom(BlockId block) const;  // the offset of its first lost unit
+
+  bool mustUnseal(const StripeMember& member, uint64_t epoch) const {
+    return !member.isStale || reportedCleanIn_ == epoch;
+  }
+  void noteBlocker(NodeId node, uint64_t epoch);
+  StripeReport report(ErasureCode code);
+
+ private:
+  struct Setting {
+    ChainInfo chain;                    // without its epoch, which backups raise too
+    std::map<NodeId, uint64_t> starts;  // of the members; 0: offline
+    uint32_t leap = 0;                  // N6
+    bool operator==(const Setting&) const = default;
+  };
+  std::optional<Setting> setting_;
+  uint64_t generation_ = 0, epoch_ = 0, reportedCleanIn_ = 0;
+  uint64_t passDueMs_ = 0, retryMs_ = 0;
+  Findings found_;                   // since the last pass began
+  std::optional<Findings> checked_;  // since the last one that has ended began
+  int64_t coldBlocks_ = 0;           // an estimate, by which it notices that the stripe is empty
+  std::set<BlockId> suspects_;
+  bool isCheckingSuspect_ = false;
+  std::map<BlockId, uint32_t> lost_;
+  std::set<NodeId> blockers_;
+};
+
+}  // namespace dfs
