@@ -277,6 +277,29 @@ void fields(auto& io, Is<ClassSpace> auto& s) {
   io("required", s.required);
 }
 
+void fields(auto& io, Is<Cold> auto& s) {
+  io.when(!s.code.empty(), "code", s.code);
+  io.when(!s.code.empty(), "afterSec", s.afterSec);
+  io("coldBytes", s.progress.counts.coldBytes);
+  io("savedBytes", s.progress.counts.savedBytes);
+  io("waitingBytes", s.progress.counts.waitingBytes);
+  io("returningBytes", s.progress.counts.returningBytes);
+  io("recentBytes", s.progress.counts.recentBytes);
+  io("openBytes", s.progress.counts.openBytes);
+  io("skippedBytes", s.progress.counts.skippedBytes);
+  io("obstacle", s.progress.obstacle);
+  io("countedAgoMs", s.progress.countedAgoMs);
+}
+
+void fields(auto& io, Is<Stripes> auto& s) {
+  io("count", s.count);
+  io("degraded", s.degraded);
+  io("unavailable", s.unavailable);
+  io("lostBlocks", s.lostBlocks);
+  io("badFragments", s.badFragments);
+  io("fragmentBytes", s.fragmentBytes);
+}
+
 void fields(auto& io, Is<Policy> auto& s) {
   io("path", s.path);
   io("class", s.storageClass);
@@ -284,6 +307,7 @@ void fields(auto& io, Is<Policy> auto& s) {
   io("misplacedBytes", s.misplacedBytes);
   io("underReplicatedBytes", s.underReplicatedBytes);
   io("default", s.isDefault);
+  io.optional("cold", s.cold);
 }
 
 void fields(auto& io, Is<Policies> auto& s) {
@@ -292,6 +316,7 @@ void fields(auto& io, Is<Policies> auto& s) {
   io("underReplicatedBytes", s.underReplicatedBytes);
   io("scanned", s.scanned);
   io("directories", s.directories);
+  io.optional("cold", s.cold);
 }
 
 void fields(auto& io, Is<Session> auto& s) {
@@ -400,6 +425,7 @@ void fields(auto& io, Is<Cluster> auto& s) {
   io.when(s.fromLeader(), "space", s.space);
   io.when(!s.classes.empty(), "classes", s.classes);
   io.optional("policies", s.policies);
+  io.optional("stripes", s.stripes);
   io.when(s.fromLeader(), "sessions", s.sessions);
   io.orEmpty("counts", s.counts);
   io.optional("past", s.history);

@@ -4,6 +4,7 @@
 // Defaults are what a missing key means in the status of an older server.
 // Thread: any; values only.
 
+#include "common/base/cold_rule.h"
 #include "common/status/security.h"
 
 #include <vector>
@@ -156,11 +157,27 @@ struct ClassSpace {
   bool required = false;              // by a policy, whose writes fail while it is full
 };
 
+struct Cold {
+  std::string code;  // of a policy's rule: "off", "hdd" or like "4+2"; empty in the total
+  uint64_t afterSec = 0;
+  ColdProgress progress;
+
+  ColdRule rule() const { return {parseCold(code).value_or(ErasureCode()), afterSec}; }
+};
+
+struct Stripes {
+  uint64_t count = 0;
+  uint64_t degraded = 0, unavailable = 0;  // of these
+  uint64_t lostBlocks = 0, badFragments = 0;
+  uint64_t fragmentBytes = 0;  // on the disks, with history and snapshots
+};
+
 struct Policy {
   std::string path, storageClass;  // "auto", "ssd" or "hdd"
   uint32_t replicas = 0;           // 0: the cluster's count
   uint64_t misplacedBytes = 0, underReplicatedBytes = 0;
   bool isDefault = false;  // it stands for the files under no policy
+  std::optional<Cold> cold = {};  // none: it has no cold rule and no cold data
 };
 
 struct Policies {
@@ -168,6 +185,7 @@ struct Policies {
   uint64_t misplacedBytes = 0, underReplicatedBytes = 0;  // of all files (J6)
   bool scanned = false;                                   // otherwise these may be too low
   std::vector<Policy> directories;                        // some: the most misplaced first
+  std::optional<Cold> cold = {};                          // of all live files
 };
 
 struct Session {
@@ -262,7 +280,8 @@ struct Cluster {
   uint64_t view = 0;
   Space space;
   std::vector<ClassSpace> classes;   // those that have stores, SSDs first
-  std::optional<Policies> policies;  // none: there is none, and nothing is misplaced
+  std::optional<Policies> policies;  // none: there is none, and nothing is misplaced or cold
+  std::optional<Stripes> stripes;    // none: there is none
   std::vector<Session> sessions;
   std::optional<Counts> counts;
   std::optional<History> history;

@@ -44,7 +44,10 @@ TEST(StatusJson, ALeadersStatusRoundTrips) {
     "classes": [{"class": "ssd", "stores": 1, "hosts": 2, "bytes": 3, "bytesFree": 4, "bytesReclaimable": 5, "separate": true, "full": false,
                  "required": true}],
     "policies": {"count": 1, "misplacedBytes": 2, "underReplicatedBytes": 3, "scanned": true, "directories": [
-      {"path": "/p", "class": "auto", "replicas": 1, "misplacedBytes": 2, "underReplicatedBytes": 3, "default": false}]},
+      {"path": "/p", "class": "auto", "replicas": 1, "misplacedBytes": 2, "underReplicatedBytes": 3, "default": false,
+       "cold": {"code": "2+3", "afterSec": 1, "coldBytes": 2, "savedBytes": -3, "waitingBytes": 4, "returningBytes": 5, "recentBytes": 6,
+                "openBytes": 7, "skippedBytes": 8, "obstacle": "o", "countedAgoMs": 9}}]},
+    "stripes": {"count": 1, "degraded": 2, "unavailable": 3, "lostBlocks": 4, "badFragments": 5, "fragmentBytes": 6},
     "sessions": [{"id": 1, "host": "h", "what": "w", "silentMs": 2, "attached": true, "state": "live", "leases": 3, "pins": 4, "locks": 5}],
     "counts": {"inodes": 1, "orphans": 2, "reclaimBlocks": 3, "damagedFiles": 4, "badBlocks": 5, "lostBlocks": 6},
     "past": {"begun": true, "days": 1, "rules": 2, "entries": 3, "bytes": 4},

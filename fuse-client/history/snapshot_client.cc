@@ -58,6 +58,7 @@ DirectorySettings fromWire(schema::DirectorySettings::Reader from) {
                              fromWire(from.getEachLimit())};
   if (from.hasEnforcedRule()) settings.enforcedRule = fromWire(from.getEnforcedRule());
   if (from.hasPolicy()) settings.policy = fromWire(from.getPolicy());
+  settings.cold = fromWire(from.getCold());
   return settings;
 }
 

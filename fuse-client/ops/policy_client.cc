@@ -8,14 +8,22 @@ namespace dfs {
 namespace {
 
 DirectoryPolicy directoryPolicyOf(schema::DirectoryPolicy::Reader r) {
-  return {InodeId(r.getDirectory()), textOf(r.getPath()),         fromWire(r.getPolicy()),
-          r.getMisplacedBytes(),     r.getUnderReplicatedBytes(), r.getIsScanned()};
+  return {InodeId(r.getDirectory()),
+          textOf(r.getPath()),
+          fromWire(r.getPolicy()),
+          r.getMisplacedBytes(),
+          r.getUnderReplicatedBytes(),
+          r.getIsScanned(),
+          fromWire(r.getCold()),
+          {fromWire(r.getColdCounts()), r.getColdObstacle().cStr(), r.getColdCountedAgoMs()},
+          r.getHidesColdCounts()};
 }
 
 void fillSetPolicy(InodeId directory, std::optional<StoragePolicy> policy,
-                   schema::SetPolicy::Builder to) {
+                   std::optional<ColdRule> cold, schema::SetPolicy::Builder to) {
   to.setDirectory(directory.value);
   if (policy) toWire(*policy, to.initPolicy());
+  if (cold) toWire(*cold, to.initCold());
 }
 
 }  // namespace
@@ -68,33 +76,50 @@ Task<Outcome<std::vector<DirectoryPolicy>>> PolicyClient::listAll(InodeId direct
 }
 
 kj::Promise<Outcome<PolicyPlan>> PolicyClient::plan(InodeId directory,
-                                                    std::optional<StoragePolicy> policy) {
-  auto make = [directory, policy](schema::Session::Client& session) {
+                                                    std::optional<StoragePolicy> policy,
+                                                    std::optional<ColdRule> cold) {
+  auto make = [directory, policy, cold](schema::Session::Client& session) {
     auto request = session.planPolicyRequest();
-    fillSetPolicy(directory, policy, request.initSet());
+    fillSetPolicy(directory, policy, cold, request.initSet());
     return request;
   };
   return soft_(askChecked<schema::Session::PlanPolicyResults>(metadata_, make))
-      .then([](auto&& answer) -> Outcome<PolicyPlan> {
+      .then([cold](auto&& answer) -> Outcome<PolicyPlan> {
         if (!answer.ok()) return answer.err();
-        return PolicyPlan{fromWire(answer->getPolicy()), fromWire(answer->getBefore()),
-                          fromWire(answer->getAfter())};
+        if (cold.value_or(ColdRule()) && !answer->hasCold()) return Errno::NOT_SUP;
+        return PolicyPlan{fromWire(answer->getPolicy()),     fromWire(answer->getBefore()),
+                          fromWire(answer->getAfter()),      fromWire(answer->getCold()),
+                          fromWire(answer->getColdBefore()), fromWire(answer->getColdAfter()),
+                          answer->getNameServers()};
       });
 }
 
 kj::Promise<Errno> PolicyClient::set(InodeId directory, std::optional<StoragePolicy> policy,
-                                     std::optional<StoragePolicy> expected, Caller caller) {
+                                     std::optional<StoragePolicy> expected, Caller caller,
+                                     ColdChange cold) {
   if (readOnly_) return Errno::RO_FS;
-  auto make = [directory, policy, expected,
+  auto make = [directory, policy, expected, cold,
                caller = kj::mv(caller)](schema::Session::Client& session) {
     auto request = session.setPolicyRequest();
     toWire(caller, request.initCredentials());
-    fillSetPolicy(directory, policy, request.initSet());
+    fillSetPolicy(directory, policy, cold.rule, request.initSet());
     if (expected) toWire(*expected, request.getSet().initExpected());
+    if (cold.expected) toWire(*cold.expected, request.getSet().initExpectedCold());
     return request;
   };
-  return soft_(askChecked<schema::Session::SetPolicyResults>(metadata_, kj::mv(make)))
-      .then([](auto&& answer) { return answer.err(); });
+  bool needsCold = policy && cold.rule.value_or(ColdRule());
+  auto send = [this, needsCold, make = kj::mv(make)]() -> kj::Promise<Errno> {
+    return soft_(askChecked<schema::Session::SetPolicyResults>(metadata_, make))
+        .then([needsCold](auto&& answer) {
+          return answer.ok() && needsCold && !answer->getKnowsCold() ? Errno::NOT_SUP
+                                                                     : answer.err();
+        });
+  };
+  if (!needsCold) return send();
+  // An older name server would set the policy without the rule.
+  return plan(directory, policy, cold.rule).then([send = kj::mv(send)](auto&& planned) {
+    return planned.ok() ? send() : kj::Promise<Errno>(planned.err());
+  });
 }
 
 // --- files ---

@@ -20,10 +20,11 @@ class PolicyClient final : public Policies {
   kj::Promise<Outcome<DirectoryPolicy>> nearest(InodeId directory) override;
   kj::Promise<Outcome<std::vector<DirectoryPolicy>>> list(InodeId directory,
                                                           Caller caller) override;
-  kj::Promise<Outcome<PolicyPlan>> plan(InodeId directory,
-                                        std::optional<StoragePolicy> policy) override;
+  kj::Promise<Outcome<PolicyPlan>> plan(InodeId directory, std::optional<StoragePolicy> policy,
+                                        std::optional<ColdRule> cold) override;
   kj::Promise<Errno> set(InodeId directory, std::optional<StoragePolicy> policy,
-                         std::optional<StoragePolicy> expected, Caller caller) override;
+                         std::optional<StoragePolicy> expected, Caller caller,
+                         ColdChange cold) override;
   kj::Promise<Outcome<FilePlacement>> placement(InodeId file) override;
   kj::Promise<Outcome<ConversionStep>> convert(InodeId file, uint64_t offset,
                                                FileHandle keeper) override;

@@ -1,5 +1,6 @@
 #include "fuse-client/paths/settings_restorer.h"
 
+#include "common/text/cold_text.h"
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "fuse-client/vfs/policies.h"
@@ -60,10 +61,19 @@ Task<Outcome<DirectorySettings>> SettingsRestorer::restorePolicy(Successor direc
   if (directory.ino) now = co_await vfs.policies().nearest(directory.ino);
   auto err = now.err();
   if (now.ok() && directory.ino && now->directory == directory.ino) co_return kj::mv(old);
-  if (now.ok() && mode == Mode::APPLY)
-    err = co_await vfs.policies().set(directory.ino, old->policy, std::nullopt, tree_.caller());
+  auto set = [&](ColdRule cold) {
+    return vfs.policies().set(directory.ino, old->policy, std::nullopt, tree_.caller(), {cold});
+  };
+  if (now.ok() && mode == Mode::APPLY) err = co_await set(old->cold);
+  auto coldErr = err;
+  // The files get their replicas even if the stores no longer suffice for the code.
+  if (err == Errno::RANGE && old->cold) err = co_await set(ColdRule());
   note(directory, describeOwnPolicy(*old->policy), mode, err,
        "dfs policy set` and `dfs policy apply");
+  if (old->cold) {
+    note(directory, "cold rule (" + coldRuleText(old->cold) + ")", mode, coldErr,
+         "dfs policy set --cold");
+  }
   co_return kj::mv(old);
 }
 

@@ -6,6 +6,7 @@
 // STALE; NOT_SUP: the name servers are too old, or for a change the metadata format is. From such
 // name servers nearest(), list() and placement() report that the default applies everywhere.
 
+#include "common/base/cold_rule.h"
 #include "common/base/storage_policy.h"
 #include "fuse-client/vfs/vfs.h"
 
@@ -18,11 +19,23 @@ struct DirectoryPolicy {
   uint64_t misplacedBytes = 0;        // of live files under it, as of the leader's last scan (J6)
   uint64_t underReplicatedBytes = 0;  // of these, with fewer replicas than it asks for
   bool isScanned = false;             // otherwise these two may be too low
+  ColdRule cold = {};
+  ColdProgress coldProgress = {};
+  bool hidesColdProgress =
+      false;  // it would tell a restricted machine of files outside its subtree
 };
 
 struct PolicyPlan {
   StoragePolicy policy;  // that applies after the change
   PolicyOutlook before, after;
+  ColdRule cold = {};  // likewise
+  ColdOutlook coldBefore = {}, coldAfter = {};
+  uint8_t nameServers = 0;  // 0: not known
+};
+
+struct ColdChange {
+  std::optional<ColdRule> rule = {};      // none: the one that applies there now
+  std::optional<ColdRule> expected = {};  // like the expected policy
 };
 
 struct FilePlacement {
@@ -49,15 +62,18 @@ class Policies {
   // Those at and below the directory that the user can reach, in no order.
 
   virtual kj::Promise<Outcome<PolicyPlan>> plan(InodeId directory,
-                                                std::optional<StoragePolicy> policy) = 0;
+                                                std::optional<StoragePolicy> policy,
+                                                std::optional<ColdRule> cold = {}) = 0;
   // What set() would do. Anybody may ask.
   virtual kj::Promise<Errno> set(InodeId directory, std::optional<StoragePolicy> policy,
-                                 std::optional<StoragePolicy> expected, Caller caller) = 0;
+                                 std::optional<StoragePolicy> expected, Caller caller,
+                                 ColdChange cold = {}) = 0;
   // Gives the directory a policy of its own, or removes it. It applies to blocks that are written
   // afterwards. An older format is raised if all name servers can read the new one.
   // CHANGED: `expected` is given, and is not the policy that applies there now. RANGE: the hardware
   // cannot meet the policy, as plan() explains; never for a removal. PERM, BUSY: as of Quotas::set().
   // INVAL: not isValid(). NO_SPACE: kPoliciesMax.
+  // The cold rule is a part of the policy, and applies to existing blocks too (Z3).
 
   // These two take a regular file, which need not be open: otherwise IS_DIR or INVAL.
   virtual kj::Promise<Outcome<FilePlacement>> placement(InodeId file) = 0;

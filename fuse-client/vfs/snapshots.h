@@ -7,6 +7,7 @@
 // NOT_SUP: the name servers or the metadata format are too old (`dfs upgrade finalize`).
 // quotas.h says who is an administrator.
 
+#include "common/base/cold_rule.h"
 #include "common/base/storage_policy.h"
 #include "common/base/usage.h"
 #include "fuse-client/vfs/diff.h"
@@ -43,6 +44,7 @@ struct DirectorySettings {
   Usage eachLimit = {};  // the default quota of its subdirectories
   std::optional<KeepRule> enforcedRule = {};
   std::optional<StoragePolicy> policy = {};  // its own
+  ColdRule cold = {};                        // of that policy
 };
 
 class SnapshotPin {

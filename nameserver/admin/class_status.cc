@@ -1,5 +1,6 @@
 #include "nameserver/admin/class_status.h"
 
+#include "nameserver/admin/cold_status.h"
 #include "nameserver/meta/policy_records.h"
 
 #include <algorithm>
@@ -65,7 +66,7 @@ void addClassMetrics(const std::vector<status::ClassSpace>& classes, MetricsWrit
 }
 
 std::optional<status::Policies> describePolicies(const PolicySummary& summary) {
-  if (summary.count == 0 && summary.misplaced.bytes == 0) return std::nullopt;
+  if (summary.count == 0 && summary.misplaced.bytes == 0 && !summary.cold) return std::nullopt;
   status::Policies all{.count = summary.count,
                        .misplacedBytes = summary.misplaced.bytes,
                        .underReplicatedBytes = summary.misplaced.underReplicatedBytes,
@@ -73,8 +74,9 @@ std::optional<status::Policies> describePolicies(const PolicySummary& summary) {
   for (auto& one : summary.policies) {
     all.directories.push_back({one.path, className(one.policy.storageClass), one.policy.replicas,
                                one.misplaced.bytes, one.misplaced.underReplicatedBytes,
-                               one.isDefault});
+                               one.isDefault, describeCold(one)});
   }
+  if (summary.cold) all.cold = {.progress = *summary.cold};
   return all;
 }
 
@@ -85,6 +87,7 @@ void addPolicyMetrics(const PolicySummary& summary, MetricsWriter& out) {
             static_cast<double>(summary.misplaced.bytes));
   out.gauge("dfs_nameserver_policy_under_replicated_bytes", "Of that, data with too few replicas",
             static_cast<double>(summary.misplaced.underReplicatedBytes));
+  addColdMetrics(summary, out);
 }
 
 }  // namespace dfs

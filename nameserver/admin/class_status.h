@@ -19,6 +19,6 @@ void addClassMetrics(const std::vector<status::ClassSpace>& classes, MetricsWrit
 // Nothing unless there are stores of both.
 
 std::optional<status::Policies> describePolicies(const PolicySummary& summary);
-void addPolicyMetrics(const PolicySummary& summary, MetricsWriter& out);  // totals only
+void addPolicyMetrics(const PolicySummary& summary, MetricsWriter& out);
 
 }  // namespace dfs

@@ -2,6 +2,7 @@
 
 #include "common/program/metrics.h"
 #include "nameserver/admin/class_status.h"
+#include "nameserver/admin/cold_status.h"
 #include "nameserver/admin/offsite_status.h"
 #include "nameserver/admin/usage_metrics.h"
 #include "nameserver/meta/past_queries.h"
@@ -121,6 +122,7 @@ std::string leaderMetrics(const MetricSources& leader, const ClusterSurvey::Resu
   upkeepMetrics(out, backup, leader.blocks.scanner.counters());
   addClassMetrics(survey.classes, out);
   addPolicyMetrics(leader.sessions.policySummary(), out);
+  addStripeMetrics(leader.cluster.stripeCounts(), out);
   latencyMetrics(out, leader.cluster);
   addOffsiteMetrics(leader.sessions.offsiteSummary(), out);
   addQuotaMetrics(leader.sessions, out);

@@ -3,6 +3,7 @@
 #include "common/program/config.h"
 #include "nameserver/admin/admin.h"
 #include "nameserver/admin/class_status.h"
+#include "nameserver/admin/cold_status.h"
 #include "nameserver/admin/damage_status.h"
 #include "nameserver/admin/leader_metrics.h"
 #include "nameserver/admin/offsite_status.h"
@@ -247,6 +248,7 @@ status::Cluster Admin::statusWith(ClusterSurvey::Result survey, std::vector<stat
                     .bytesReclaimable = survey.bytesReclaimable},
           .classes = kj::mv(survey.classes),
           .policies = describePolicies(sessions_.policySummary()),
+          .stripes = describeStripes(cluster_.stripeCounts()),
           .sessions = describeSessions(sessions_),
           .counts = status::Counts{.inodes = counts.inodes,
                                    .orphans = counts.orphans,

@@ -11,10 +11,10 @@ namespace dfs {
 
 struct BlockScan {
   BlockScan(Env& env, Kv& kv, Cluster& cluster, BlockVisitor& tails, BlockVisitor& holes,
-            BlockVisitor& policies)
+            BlockVisitor& policies, BlockVisitor& cold)
       : damage(env, kv, cluster),
         orphans(env.clock, cluster),
-        scanner(env, kv, cluster, {&damage, &orphans, &tails, &holes, &policies}) {}
+        scanner(env, kv, cluster, {&damage, &orphans, &tails, &holes, &policies, &cold}) {}
 
   DamageAudit damage;
   OrphanFinder orphans;

@@ -39,7 +39,9 @@ struct Scanned : TestCluster {
     enroll(2);
     run(1000);
   }
-  void startScan() { scan = kj::heap<BlockScan>(process->env, kv, *cluster, seen, other, third); }
+  void startScan() {
+    scan = kj::heap<BlockScan>(process->env, kv, *cluster, seen, other, third, fourth);
+  }
   void put(BlockId block) {
     for (auto& [n, daemon] : daemons) daemon.blocks.insert(block.value);
   }
@@ -66,7 +68,7 @@ struct Scanned : TestCluster {
 
   TestKv kv;
   uint64_t files = 0;
-  Recorder seen, other, third;
+  Recorder seen, other, third, fourth;
   kj::Own<BlockScan> scan;
 };
 

@@ -13,11 +13,23 @@ constexpr size_t kDamagedPerChainMax = 4096;
 
 }  // namespace
 
+void DamageAudit::readStripeReports() {
+  if (cluster_.stripeCounts().lostBlocks == 0) return;
+  for (auto& [id, chain] : cluster_.view().chains) {
+    for (auto& stripe : chain.stripes) {
+      auto* report = cluster_.stripeReport({id, stripe.code});
+      if (report != nullptr && report->lostBlocks != 0)
+        reported_[id].coldBlocks += report->lostBlocks;
+    }
+  }
+}
+
 std::set<ChainId> DamageAudit::readReports() {
   reported_.clear();
+  readStripeReports();
   for (auto& node : cluster_.nodes()) {
     for (auto& [block, lost] : node.bad) {
-      if (lost) reported_[block.chain()].insert(block);
+      if (lost) reported_[block.chain()].blocks.insert(block);
     }
   }
   std::set<ChainId> changed;
@@ -25,7 +37,7 @@ std::set<ChainId> DamageAudit::readReports() {
     if (!results_.contains(id) || results_.at(id).reported != lost) changed.insert(id);
   }
   for (auto& [id, result] : results_) {
-    if (!result.reported.empty() && !reported_.contains(id)) changed.insert(id);
+    if (result.reported != Losses() && !reported_.contains(id)) changed.insert(id);
   }
   return changed;
 }
@@ -41,7 +53,8 @@ Task<void> DamageAudit::check(const ScanPage& page) {
   if (isFirst && reported_.contains(page.chain)) result.reported = reported_.at(page.chain);
   std::vector<Suspect> suspects;
   for (auto& block : page.blocks) {
-    uint32_t intact = block.head && !result.reported.contains(block.id) ? block.head->length : 0;
+    bool isWhole = block.head && !block.head->isLost && !result.reported.blocks.contains(block.id);
+    uint32_t intact = isWhole ? block.head->length : 0;
     for (auto& use : block.uses) {
       if (use.end > intact) suspects.push_back({use});
     }
@@ -50,7 +63,7 @@ Task<void> DamageAudit::check(const ScanPage& page) {
   auto replicas = servingReplicas(cluster_.view(), page.chain);
   if (replicas.empty()) kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a chain has stopped"));
   for (auto replica : replicas) {
-    if (!suspects.empty()) co_await ask(replica.node, result.reported, suspects);
+    if (!suspects.empty()) co_await ask(replica.node, result.reported.blocks, suspects);
   }
   for (auto& suspect : suspects) {
     // The row is read again: the file may have been cut or removed meanwhile.
@@ -65,7 +78,7 @@ void DamageAudit::finish(ChainId chain) {
   auto result = kj::mv(partial_.extract(chain).mapped());
   checked_.insert(chain);
   results_.erase(chain);
-  if (!result.reported.empty() || !result.files.empty() || !result.history.empty())
+  if (result.reported != Losses() || !result.files.empty() || !result.history.empty())
     results_.emplace(chain, kj::mv(result));
 }
 

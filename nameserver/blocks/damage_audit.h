@@ -28,8 +28,13 @@ class DamageAudit final : public BlockVisitor {
 
  private:
   using Blocks = std::set<BlockId>;
+  struct Losses {
+    Blocks blocks;
+    uint64_t coldBlocks = 0;  // the scan tells which
+    bool operator==(const Losses&) const = default;
+  };
   struct Result {
-    Blocks reported;                   // as lost, by the stores, when the pass began
+    Losses reported;                   // by the stores, when the pass began
     std::set<InodeId> files, history;  // at most kDamagedPerChainMax each
   };
   struct Suspect {
@@ -38,6 +43,7 @@ class DamageAudit final : public BlockVisitor {
   };
 
   std::set<ChainId> readReports();  // returns the chains whose results they outdate
+  void readStripeReports();
   Task<void> check(const ScanPage& page);
   Task<void> ask(NodeId node, const Blocks& reported, std::vector<Suspect>& suspects);
   // Removes those that are intact there; throws without an answer. check() owns the references.
@@ -46,7 +52,7 @@ class DamageAudit final : public BlockVisitor {
   Env& env_;
   Kv& kv_;
   Cluster& cluster_;
-  std::map<ChainId, Blocks> reported_;  // as lost, at the last readReports()
+  std::map<ChainId, Losses> reported_;  // at the last readReports()
   std::map<ChainId, Result> partial_;   // of passes that are under way
   std::map<ChainId, Result> results_;   // only those that are not empty
   std::set<ChainId> checked_;

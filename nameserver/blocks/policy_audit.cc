@@ -3,7 +3,6 @@
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/subtree.h"
-#include "nameserver/meta/usage.h"
 
 #include <algorithm>
 
@@ -11,14 +10,6 @@ namespace dfs {
 namespace {
 
 constexpr size_t kAuditReadsPerSlice = 2048;
-
-bool mayHoldBlocks(meta::Store& store, InodeId ino) {
-  auto inode = store.inode(ino).orDefault({});
-  if (!inode.directory()) return inode.allocated != 0;
-  auto totals = meta::totalsOf(store, ino);
-  return totals.usage.bytes != 0 || totals.hardLinks != 0 ||
-         meta::usageState(store) != meta::UsageState::COMPLETE;
-}
 
 InodeId stateDirectory(meta::Store& store) {
   KJ_IF_MAYBE(found, store.findName(kRootInode, meta::bytesOf(meta::kGatewayStateName)))
@@ -87,7 +78,7 @@ void PolicyAudit::policyChanges(meta::Store& store, InodeId directory, bool isRe
   if (!std::exchange(isActive_, true)) usualReplicas_ = meta::replicasOf(store, {});
   if (directory == kRootInode) forget(InodeId());
   if (isRemoved) forget(directory);
-  if (mayHoldBlocks(store, directory)) doubtEverything();
+  if (meta::mayHoldBlocks(store, directory)) doubtEverything();
 }
 
 void PolicyAudit::rowAdded(meta::Store& store, InodeId ino, uint64_t index, Bytes value) {
@@ -111,14 +102,14 @@ void PolicyAudit::nameErased(meta::Store& store, InodeId ino, InodeId parent) {
   erasedNames_ = {{{ino, parent}, erasedNames_[0]}};
   auto other = store.firstParent(ino);
   if (other == parent) other = meta::nextDirectoryOf(store, ino, parent);
-  if (!other || !mayHoldBlocks(store, ino)) return;
+  if (!other || !meta::mayHoldBlocks(store, ino)) return;
   // If it takes the strongest policy along, all other names have another one.
   if (meta::nearestPolicy(store, other).policy != meta::nearestPolicy(store, parent).policy)
     doubtEverything();
 }
 
 void PolicyAudit::nameAdded(meta::Store& store, InodeId ino, InodeId parent) {
-  if (!mayHoldBlocks(store, ino)) return;
+  if (!meta::mayHoldBlocks(store, ino)) return;
   // A rename has just erased the old name; an exchange, both.
   auto from = store.firstParent(ino);
   auto erased = std::ranges::find(erasedNames_, ino, &std::pair<InodeId, InodeId>::first);

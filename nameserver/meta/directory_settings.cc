@@ -14,6 +14,7 @@ namespace {
 constexpr size_t kSavedSchedulesMax = 32;  // bounds the size of a record
 constexpr uint8_t kExtendedSettings = 2;   // the version with a default quota and an enforced rule
 constexpr uint8_t kSettingsWithPolicy = 3;
+constexpr uint8_t kSettingsWithColdRule = 4;
 
 struct SettingsSummary {
   uint32_t count = 0;
@@ -42,12 +43,13 @@ DirectorySettings currentSettings(Store& store, InodeId directory) {
   if (isEnforced(store, directory))
     settings.enforcedRule = store.read<KeepRecord>(Table::KEEP, key(directory.value));
   settings.policy = ownPolicy(store, directory);
+  settings.cold = ownColdRule(store, directory);
   return settings;
 }
 
 void dropOldestSettings(Store& store) {
   auto oldest = store.from(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, 1));
-  auto created = Reader(oldest->value(), kSettingsWithPolicy).time();
+  auto created = Reader(oldest->value(), kSettingsWithColdRule).time();
   store.erase(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, keyNumber(oldest->key(), 1)));
   markSettingsUnknown(store, created);
 }
@@ -61,15 +63,16 @@ std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory) {
   if (KJ_ASSERT_NONNULL(store.cluster()).raisedFormat == firstFormatWith(Feature::SNAPSHOTS))
     return std::nullopt;
   KJ_IF_MAYBE(value, store.get(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.value))) {
-    Reader r(*value, kSettingsWithPolicy);
+    Reader r(*value, kSettingsWithColdRule);
     r.time();
     DirectorySettings saved{{r.u64(), r.u64()}, {}, {}};
     if ((*value)[0] >= kExtendedSettings) {
       saved.eachLimit = {r.u64(), r.u64()};
       if (r.u8() != 0) saved.enforcedRule = KeepRecord{r.u32(), r.u32()};
     }
-    if ((*value)[0] == kSettingsWithPolicy)
+    if ((*value)[0] >= kSettingsWithPolicy)
       saved.policy = StoragePolicy{static_cast<StorageClass>(r.u8()), r.u8()};
+    if ((*value)[0] >= kSettingsWithColdRule) saved.cold = {{r.u8(), r.u8()}, r.u64()};
     while (!r.atEnd()) saved.schedules.push_back({directory, r.u32(), r.u32(), {r.u32()}});
     return saved;
   }
@@ -110,13 +113,16 @@ void saveSettings(Store& store, const Inode& directory) {
     dropOldestSettings(store);
   }
   auto& policy = settings.policy;
-  Writer w(policy ? kSettingsWithPolicy : isExtended ? kExtendedSettings : kVersion);
+  auto& cold = settings.cold;
+  auto version = policy ? kSettingsWithPolicy : isExtended ? kExtendedSettings : kVersion;
+  Writer w(cold ? kSettingsWithColdRule : version);
   w.time(directory.btime).u64(settings.limit.bytes).u64(settings.limit.inodes);
   auto& rule = settings.enforcedRule;
   if (isExtended)
     w.u64(settings.eachLimit.bytes).u64(settings.eachLimit.inodes).u8(rule.has_value());
   if (rule) w.u32(rule->days).u32(rule->minAgeSec);
   if (policy) w.u8(static_cast<uint8_t>(policy->storageClass)).u8(policy->replicas);
+  if (cold) w.u8(cold.code.data).u8(cold.code.parity).u64(cold.afterSec);
   for (auto& one : settings.schedules) w.u32(one.everySec).u32(one.keep).u32(one.owner.uid);
   store.put(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.ino.value), w.done());
 }

@@ -5,6 +5,7 @@
 // Thread: the loop's. Functions of the store alone; results are copies.
 // Invariant: at most kRemovedSettingsMax are kept; those of the oldest directories go first.
 
+#include "common/base/cold_rule.h"
 #include "common/base/storage_policy.h"
 #include "nameserver/meta/snapshot_table.h"
 
@@ -17,6 +18,7 @@ struct DirectorySettings {
   Usage eachLimit = {};
   std::optional<KeepRecord> enforcedRule = {};  // without wholeSince
   std::optional<StoragePolicy> policy = {};
+  ColdRule cold = {};  // of that policy
 };
 
 std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory);

@@ -86,6 +86,7 @@ enum class MetaKey : uint64_t {
   POLICY = 33,         // followed by a directory, or by 0 for their number
   POLICY_COUNT = 34,   // followed by a class and a replica count
   ORPHAN_POLICY = 35,  // followed by a file without a name
+  COLD_RULE = 36,      // followed by a directory
 };
 enum class UsageKey : uint64_t {
   SCAN = 1,           // -> the first inode that is not counted yet

@@ -29,11 +29,19 @@ Errno applySetPolicy(Context& c, schema::SetPolicy::Reader r) {
   if (!directory.ok()) return directory.err();
   std::optional<StoragePolicy> policy;
   if (r.hasPolicy()) policy = dfs::fromWire(r.getPolicy());
-  if (policy && !policy->isValid()) return Errno::INVAL;
-  if (policy == ownPolicy(c.store, directory->ino)) return Errno::OK;  // as after a lost reply
+  bool knowsCold = c.store.supports(Feature::COLD_DATA);
+  auto coldBefore = coldRuleIn(c.store, directory->ino);
+  auto cold = knowsCold && policy && r.hasCold() ? dfs::fromWire(r.getCold()) : coldBefore;
+  if ((policy && !policy->isValid()) || !cold.isValid()) return Errno::INVAL;
+  if (policy == ownPolicy(c.store, directory->ino) && cold == coldBefore)
+    return Errno::OK;  // as after a lost reply
   if (r.hasExpected() && dfs::fromWire(r.getExpected()) != policyOf(c.store, directory->ino))
     return Errno::CHANGED;
-  return setOwnPolicy(c.store, directory->ino, policy);
+  if (knowsCold && r.hasExpectedCold() && dfs::fromWire(r.getExpectedCold()) != coldBefore)
+    return Errno::CHANGED;
+  auto err = setOwnPolicy(c.store, directory->ino, policy);
+  if (err == Errno::OK && policy) setOwnColdRule(c.store, directory->ino, cold);
+  return err;
 }
 
 bool changesPolicy(Store& store, InodeId moved, InodeId from, InodeId to) {

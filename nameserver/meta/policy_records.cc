@@ -3,6 +3,7 @@
 #include "common/base/limits.h"
 #include "nameserver/meta/preimages.h"
 #include "nameserver/meta/record_bytes.h"
+#include "nameserver/meta/usage.h"
 
 #include <algorithm>
 
@@ -128,6 +129,44 @@ StoragePolicy strongestOf(Store& store, const std::vector<StoragePolicy>& polici
   });
 }
 
+bool mayHoldBlocks(Store& store, InodeId ino) {
+  auto inode = store.inode(ino).orDefault({});
+  if (!inode.directory()) return inode.allocated != 0;
+  auto totals = totalsOf(store, ino);
+  return totals.usage.bytes != 0 || totals.hardLinks != 0 ||
+         usageState(store) != UsageState::COMPLETE;
+}
+
+// --- cold rules ---
+
+bool hasColdRules(Store& store) {
+  auto prefix = key(MetaKey::COLD_RULE);
+  return hasPrefix(*store.from(Table::META, prefix), prefix);
+}
+
+ColdRule ownColdRule(Store& store, InodeId directory) {
+  KJ_IF_MAYBE(value, store.get(Table::META, key(MetaKey::COLD_RULE, directory.value))) {
+    Reader r(*value);
+    return r.endWith(ColdRule{{r.u8(), r.u8()}, r.u64()});
+  }
+  return {};
+}
+
+ColdRule coldRuleIn(Store& store, InodeId directory) {
+  return ownColdRule(store, nearestPolicy(store, directory).directory);
+}
+
+void setOwnColdRule(Store& store, InodeId directory, ColdRule rule) {
+  if (rule == ownColdRule(store, directory)) return;
+  auto k = key(MetaKey::COLD_RULE, directory.value);
+  if (rule) {
+    store.put(Table::META, k,
+              Writer().u8(rule.code.data).u8(rule.code.parity).u64(rule.afterSec).done());
+  } else {
+    store.erase(Table::META, k);
+  }
+}
+
 // --- changes ---
 
 Errno setOwnPolicy(Store& store, InodeId directory, std::optional<StoragePolicy> policy) {
@@ -141,6 +180,7 @@ Errno setOwnPolicy(Store& store, InodeId directory, std::optional<StoragePolicy>
     store.put(Table::META, k, writePolicy(w, *policy).done());
     countPolicyUsers(store, *policy, 1);
   } else {
+    setOwnColdRule(store, directory, {});
     store.erase(Table::META, k);
   }
   if (old) countPolicyUsers(store, *old, -1);
@@ -187,6 +227,11 @@ CheckedPolicyRecord checkPolicyRecord(Store& store, Bytes k) {
       auto inode = store.inode(directory).orDefault({});
       return {policy.isValid() && inode.directory() && inode.nlink != 0,
               weightOf(policy) + kWeightOfDirectory};
+    }
+    case MetaKey::COLD_RULE: {
+      InodeId directory(keyNumber(k, 1));
+      auto rule = ownColdRule(store, directory);
+      return {rule && rule.isValid() && ownPolicy(store, directory), 0};
     }
     case MetaKey::POLICY_COUNT: {
       auto count = store.number(Table::META, k);

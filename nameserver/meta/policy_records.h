@@ -6,7 +6,9 @@
 // Invariants:
 //   1. Only a directory that has a name, or the root, has a policy of its own.
 //   2. A file without a name keeps the policy that it had, and that stays in use until the file is reaped.
+//   3. Only a directory with a policy of its own has a cold rule.
 
+#include "common/base/cold_rule.h"
 #include "common/base/storage_policy.h"
 #include "nameserver/meta/ancestors.h"
 
@@ -49,7 +51,14 @@ StoragePolicy strongestOf(Store& store, const std::vector<StoragePolicy>& polici
 // The one with most replicas; then one that names their number; then SSDs, hard disks, auto. Of none: the default.
 
 Errno setOwnPolicy(Store& store, InodeId directory, std::optional<StoragePolicy> policy);
-// NO_SPACE: kPoliciesMax.
+// NO_SPACE: kPoliciesMax. Its cold rule goes with its policy.
+
+bool hasColdRules(Store& store);
+ColdRule ownColdRule(Store& store, InodeId directory);  // also of 0, which has none
+ColdRule coldRuleIn(Store& store, InodeId directory);   // that of the nearest policy
+void setOwnColdRule(Store& store, InodeId directory, ColdRule rule);
+
+bool mayHoldBlocks(Store& store, InodeId ino);  // a file, or a directory with all below it
 
 struct OrphanPolicy {
   InodeId directory;  // where it was created or lost its last name

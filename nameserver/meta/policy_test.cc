@@ -60,6 +60,40 @@ struct CopyingWorld : PolicyWorld {
   }
 };
 
+TEST(ColdRules, RecordsKeepTheirBytes) {
+  CopyingWorld w;
+  w.now = {5, 0};
+  ColdRule rule{{4, 2}, 0x107};
+  auto safe = w.policyDirectory("safe", kSafePolicy);
+  EXPECT_EQ(w.setCold(safe, rule), Errno::OK);
+  EXPECT_EQ(w.hex(meta::Table::META, meta::key(36, safe)), "0104020701000000000000");
+  w.rmdir(kTop, "safe");
+  EXPECT_FALSE(meta::hasColdRules(w.store));
+  EXPECT_EQ(w.hex(meta::Table::SNAPSHOT, meta::key(13, safe)),
+            "04050000000000000000000000" + std::string(64, '0') + "00020304020701000000000000");
+  EXPECT_EQ(meta::settingsOf(w.store, InodeId(safe))->cold, rule);
+}
+
+TEST(ColdRules, AreCheckedMakeNoBorderAndOutlastAnOlderCommand) {
+  PolicyWorld w;
+  ColdRule rule{kColdOnHdd, 60};
+  auto top = w.mkdir(kTop, "top").ino, inner = w.mkdir(top, "inner").ino;
+  for (auto bad : {ColdRule{{1, 1}}, {{9, 1}}, {{2, 0}}, {{2, 4}}, {{}, 1}, {{2, 1}, UINT64_MAX}})
+    EXPECT_EQ(w.setCold(top, bad), Errno::INVAL);
+  for (int tries = 0; tries < 2; ++tries) EXPECT_EQ(w.setCold(top, rule, ColdRule()), Errno::OK);
+  EXPECT_EQ(w.setCold(top, {{2, 1}}, ColdRule()), Errno::CHANGED);
+  auto file = w.create(top, "f").ino;
+  EXPECT_EQ(w.move(top, "f", kTop, "f", false), Errno::OK);
+  EXPECT_EQ(w.addName(file, top, "g", false), Errno::OK);
+  for (auto directory : {top, inner}) {
+    EXPECT_EQ(w.setPolicy(directory, kSafePolicy), Errno::OK);
+    EXPECT_EQ(meta::ownColdRule(w.store, InodeId(directory)), rule);
+  }
+  PolicyWorld older(15);
+  EXPECT_EQ(older.setCold(kTop, rule), Errno::OK);  // as its other members apply it
+  EXPECT_FALSE(meta::hasColdRules(older.store));
+}
+
 TEST(Policies, RecordsKeepTheirBytes) {
   using meta::key, meta::MetaKey, meta::Table;
   CopyingWorld w;

@@ -485,6 +485,7 @@ class RestrictedSession final : public schema::Session::Server {
     auto request = inner_.planPolicyRequest();
     request.initSet().setDirectory(directory.value);
     if (set.hasPolicy()) toWire(fromWire(set.getPolicy()), request.getSet().initPolicy());
+    if (set.hasCold()) toWire(fromWire(set.getCold()), request.getSet().initCold());
     return query(context, kj::mv(request),
                  [directory](Confinement& c) { return c.see(directory); });
   }

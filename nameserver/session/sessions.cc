@@ -63,7 +63,10 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       offsite_(queries, stamper_, table_, barrier_, treeRequests_),
       limits_(clock_, queries, stamper_, table_, treeRequests_),
       policyAudit_(clock_, queries, cluster),
-      policies_(queries, cluster, stamper_, barrier_, treeRequests_, policyAudit_),
+      coldSelector_(env, queries, cluster,
+                    {[this](InodeId file) { return bool(leases_.table().holder(file)); },
+                     [this](InodeId file) { leases_.askBack(file); }}),
+      policies_(queries, cluster, stamper_, barrier_, treeRequests_, policyAudit_, coldSelector_),
       snapshotFence_(env, queries, cluster),
       restoredBlocks_(env, queries, cluster),
       holes_(env, queries, replicator, cluster, stamper_, table_, leases_, caches_.watches(),
@@ -106,6 +109,7 @@ void Sessions::beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>&
   tails_.beforeWrite(table, key, next);
   snapshotFence_.beforeWrite(table, key, next);
   policyAudit_.beforeWrite(table, key, next);
+  coldSelector_.beforeWrite(table, key, next);
   // Removing a directory or reaping a file may end the use of a policy, which moves the view.
   if (table == meta::Table::META && key.size() == sizeof(meta::Key<3>) &&
       meta::keyNumber(key, 0) == static_cast<uint64_t>(meta::MetaKey::POLICY_COUNT))

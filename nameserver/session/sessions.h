@@ -60,6 +60,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   TailTrimmer& tails() { return tails_; }
   HoleAudit& holes() { return holes_; }
   BlockVisitor& policyAudit() { return policyAudit_; }
+  BlockVisitor& coldSelector() { return coldSelector_; }
 
   // --- for status and metrics
   struct Counters {
@@ -119,6 +120,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   OffsiteService offsite_;
   LimitService limits_;
   PolicyAudit policyAudit_;
+  ColdSelector coldSelector_;
   PolicyService policies_;
   SnapshotFence snapshotFence_;
   RestoredBlocks restoredBlocks_;

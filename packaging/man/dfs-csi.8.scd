@@ -18,7 +18,8 @@ cluster it needs an unrestricted client key. Run one for each *--directory*. The
 starts a *dfs-mount*(8) for each volume in use, and bind-mounts that for each pod. These mounts prefer to read in the zone that
 the environment variable *DFS_ZONE* names. They have the option *recover* unless the volume has *norecover*.
 
-The parameters *replicas* (a number) and *class* (*ssd*, *hdd* or *auto*) of a StorageClass give each new volume a storage policy, as
+The parameters *replicas* (a number), *class* (*ssd*, *hdd* or *auto*), *cold* (*hdd*, *off* or a code like *4+2*) and *after* (like *30d*)
+of a StorageClass give each new volume a storage policy, as
 *dfs policy set* does, before it gets any data. One that is omitted comes from the policy of *--directory*. If the stores cannot meet
 them, CreateVolume fails with RESOURCE_EXHAUSTED, and GetCapacity reports 0.
 

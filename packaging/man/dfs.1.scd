@@ -245,6 +245,9 @@ Shows a file's policy and its blocks, each with its chain, its pool (class/repli
 not meet the policy is marked MISPLACED. With *--root* or *--nameserver* the path is relative to the
 cluster's root. Data that has not been synced yet is not shown, nor are files in .snap. A symbolic link at the end of the path is not followed.
 
+A cold block has a second line with its code and the store for each fragment. Only a server's key can ask for that; with a client's,
+such a block is marked "may be cold".
+
 *--json*
 	Print JSON.
 
@@ -253,7 +256,8 @@ cluster's root. Data that has not been synced yet is not shown, nor are files in
 Checks the namespace, block lists and stored blocks for consistency. Without *--repair* it changes nothing and reads no file data,
 so it reports only the damaged replicas that a read or a scrub has found. A problem that many blocks share is reported once, with a
 count. Exit codes are as for *fsck*(8): *0* no errors, *1* errors were corrected, *4* errors, *8* the check failed. A bad or missing
-replica is only a warning if a good one exists.
+replica is only a warning if a good one exists. So is a bad or missing fragment of a cold block, while the block can be decoded or a
+store that may have fragments is down.
 
 Lost data reads as EIO until it is overwritten or truncated, and health is critical (FILES_DAMAGED) while any file has lost data.
 Overwrite it in whole, aligned units of 4 KiB, or replace the file: a write that shares a unit with bytes that remain lost fails
@@ -266,7 +270,7 @@ Damage in a snapshot is listed as _DIR_/.snap/_NAME_/_PATH_, and is an error unt
 
 *--repair*
 	Read every replica, rebuild bad, missing and differing ones from the newest good one, and delete unreferenced blocks. A file with a
-	block that has no good replica is listed, and kept.
+	block that has no good replica is listed, and kept. Fragments are read and rebuilt too, parity included, and unused ones are deleted.
 
 *-y*, *--yes*
 	Proceed. Without this, *--repair* only shows its plan.
@@ -460,7 +464,7 @@ Extracts all files from the disks of a stopped cluster, with owners, modes, time
 read, and may be mounted read-only. The newest replica of each block is used, and its bad parts are read from another. Incomplete
 files are listed, have zeros in place of the missing data, and cause exit code 3. Blocks that the metadata does not reference become
 files in _dfs-loose-blocks_. Deleted files and old versions are skipped. With metadata from a backup, files that were modified in
-place since are also listed (exit code 3).
+place since are also listed (exit code 3). Cold blocks are decoded from their fragments: with 4+2, any four suffice.
 
 *--data* _DIR_...
 	The data directories of the stores and the name server. Without the latter, the newest backup on the stores is used.
@@ -867,15 +871,19 @@ unrestricted machine.
 A storage policy sets the replica count and the class of disks for a directory tree; the nearest one applies. Between different policies
 *rename*(2) and *link*(2) fail with EXDEV, so *mv*(1) copies. *set*, *rm* and *apply* are for administrators, as with *dfs quota*.
 
-*dfs policy set* _DIR_... [*--replicas* _N_|*default*] [*--class* *ssd*|*hdd*|*auto*] [*-y*]
+*dfs policy set* _DIR_... [*--replicas* _N_|*default*] [*--class* *ssd*|*hdd*|*auto*] [*--cold* *hdd*|_K_+_M_|*off*] [*--after* _DURATION_] [*-y*]
 	Sets the policy for data that is written from now on. An omitted option is copied from the policy that applies there now. *default*
 	follows *dfs replicas*. *auto* puts files of up to 256 KiB on SSDs and larger ones on hard disks, and spills from a full class into the
 	other. Prints the usable space, the failures that the data survives, and an upper bound of the data that is not converted yet.
 	Refuses what the stores cannot meet (exit code 1). Asks before it lowers redundancy; without a terminal that needs *--yes* (exit code 8).
 
+	*--cold* applies to files, also existing ones, whose ctime is older than *--after* (30d). The cluster moves their blocks to hard disks,
+	or encodes them in _K_ data and _M_ parity fragments (2+1 to 8+3), which survive _M_ failures. Blocks of up to 256 KiB, and sparse or partly
+	shared ones, keep their replicas. A write, *off* or *rm* brings the replicas back. A difference in these two options causes no EXDEV.
+
 *dfs policy show* [_DIR_...]
 	Shows the policy that applies, the directory that has it, space and tolerated failures, and the misplaced data under that policy as
-	of the leader's last scan.
+	of the leader's last scan. Also what is cold, what waits and why, and the space saved.
 
 *dfs policy ls* [_DIR_...]
 	Lists the policies at and below the directory, on directories that you can reach. Those that the stores can no longer meet are
@@ -897,13 +905,18 @@ A storage policy sets the replica count and the class of disks for a directory t
 	Waits until no file below _DIR_ is misplaced, and the chains of their pools have all replicas in service. Exit code 1: files are
 	misplaced, and no *apply* has been running for 3 seconds. Exit code 7: the timeout has passed, or without one, an hour without progress.
 	A walk of the tree that has begun is finished first. A restricted machine sees only misplaced files, and waits while they get fewer.
+	It also waits until no data is due to become cold or to return to replicas, under any policy that applies in _DIR_.
 
 *--json*
 	Print JSON, and never ask. *set*, *rm*, *show*, *ls*: path, replicas (0: the cluster's count), class, obstacle. All but *ls*:
 	effectiveReplicas, bytes, bytesFree, diskFailures, hostFailures. *set*, *rm*: unconvertedBytesMax. *show*, *ls*: misplacedBytes,
 	underReplicatedBytes, scanned (false: these may be too low). *show*: default, own, source.
 	*apply*, *wait*: path, and of the misplaced data files, bytes and underReplicatedBytes. *apply*: convertedFiles, convertedBytes,
-	skipped, skippedPaths (the first 1,000). *wait*: met, incompleteChains, applyRunning.
+	skipped, skippedPaths (the first 1,000). *wait*: met, incompleteChains, applyRunning, coldBytes, dueBytes.
+
+	For cold data, *set*, *rm*, *show*, *ls*: cold, afterSec. All but *ls*, unless it is off: coldSpaceBytes, coldSpaceBytesFree,
+	coldDiskFailures, coldHostFailures, nameServerFailures, canHeal, coldObstacle. *show*, *ls*: coldBytes, savedBytes, waitingBytes,
+	returningBytes, recentBytes, openBytes, skippedBytes, heldUpBy, countedAgoMs (later changes may be missing).
 
 # DFS SNAPSHOT
 

@@ -29,9 +29,9 @@ void applyParameter(const std::string& key, const std::string& value, VolumeSpec
   } else if (key == "inodes") {
     spec.limit.inodes = number(10, kQuotaLimitMax);
   } else if (!applyPolicyParameter(key, value, spec.policy)) {
-    requireArgument(
-        key.starts_with("csi.storage.k8s.io/"),
-        "unknown parameter " + key + "; there are mode, uid, gid, inodes, replicas and class");
+    requireArgument(key.starts_with("csi.storage.k8s.io/"),
+                    "unknown parameter " + key +
+                        "; there are mode, uid, gid, inodes, replicas, class, cold and after");
   }
 }
 

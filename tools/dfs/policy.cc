@@ -13,7 +13,7 @@ namespace dfs {
 namespace {
 
 struct PolicyWords {
-  std::string replicas, storageClass, round, timeout;
+  std::string replicas, storageClass, cold, after, round, timeout;
 };
 
 uint8_t policyReplicasCalled(const std::string& word) {
@@ -27,6 +27,23 @@ uint8_t policyReplicasCalled(const std::string& word) {
   return count;
 }
 
+ColdOptions coldOptionsCalled(const PolicyWords& words) {
+  ColdOptions cold;
+  if (!words.cold.empty()) {
+    cold.code = parseCold(words.cold);
+    if (!cold.code) {
+      failCommand(kExitUsage,
+                  words.cold + " is not valid for --cold; use hdd, off, or a code from 2+1 to 8+3");
+    }
+  }
+  if (!words.after.empty()) {
+    cold.afterSec = durationCalled("--after", words.after);
+    if (!cold.afterSec)
+      failCommand(kExitUsage, words.after + " is not a valid duration; use one like 12h or 30d");
+  }
+  return cold;
+}
+
 void readPolicyWords(const PolicyWords& words, FileOptions& options) {
   if (!words.replicas.empty()) options.replicas = policyReplicasCalled(words.replicas);
   if (!words.storageClass.empty()) {
@@ -34,6 +51,7 @@ void readPolicyWords(const PolicyWords& words, FileOptions& options) {
     if (!options.storageClass)
       failCommand(kExitUsage, words.storageClass + " is not a class; use ssd, hdd or auto");
   }
+  options.cold = coldOptionsCalled(words);
   if (!words.round.empty()) {
     auto bytes = parseSize(words.round);
     if (!bytes.ok() || *bytes < (1U << 20))
@@ -55,8 +73,8 @@ void explainFirst(FileVerb& verb, const char* text) {
 
 void addPolicy(Tool& tool) {
   auto words = std::make_shared<PolicyWords>();
-  auto policy =
-      tool.addFamily("policy", "Choose the replica count and storage class of directory trees");
+  auto policy = tool.addFamily(
+      "policy", "Choose replicas, storage class and cold storage for directory trees");
   policy->footer(
       "Example:\n"
       "  dfs policy set /mnt/dfs/db --replicas 3 --class ssd\n"
@@ -64,14 +82,18 @@ void addPolicy(Tool& tool) {
       "  dfs policy ls /mnt/dfs");
 
   auto& set = addVerb(
-      tool, policy->add_subcommand("set", "Set the policy for data that is written from now on"),
+      tool, policy->add_subcommand("set", "Set the policy for new data, and for data that is cold"),
       setPolicy, Effect::CHANGES,
       "dfs policy set /mnt/dfs/db --replicas 3 --class ssd\n"
+      "  dfs policy set /mnt/dfs/archive --cold 4+2 --after 7d\n"
       "  dfs policy set /mnt/dfs/scratch --replicas 1 --yes");
   set.operands("Directories")->required();
   set.option("--replicas", words->replicas, "N", "From 1 to 7, or default for the cluster's count");
   set.option("--class", words->storageClass, "CLASS",
              "ssd, hdd, or auto: small files on SSDs and large ones on hard disks");
+  set.option("--cold", words->cold, "HOW",
+             "For unchanged data: hdd, an erasure code from 2+1 to 8+3, or off");
+  set.option("--after", words->after, "DURATION", "How long a file must be unchanged (30d)");
   explainFirst(set, "An omitted option is taken from the policy that applies there now.");
 
   auto& show =
@@ -117,8 +139,8 @@ void addPolicy(Tool& tool) {
     verb->offerJson();
     verb->prepare = [verb, words]() {
       readPolicyWords(*words, *verb);
-      if (verb->step == setPolicy && !verb->replicas && !verb->storageClass)
-        failCommand(kExitUsage, "give --replicas, --class, or both");
+      if (verb->step == setPolicy && !verb->replicas && !verb->storageClass && verb->cold.isEmpty())
+        failCommand(kExitUsage, "give --replicas, --class, or both; or --cold or --after");
       if (isOnTerminal() && !verb->json) verb->confirm = confirm;
     };
   }

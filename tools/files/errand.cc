@@ -34,6 +34,7 @@ struct FieldWriter {
   void field(const std::string& text) { bytes += text + '\0'; }
   void field(std::integral auto number) { field(std::to_string(number)); }
   void field(StorageClass storageClass) { field(std::string(className(storageClass))); }
+  void field(ErasureCode code) { fields(code.data, code.parity); }
   void field(const Operand& operand) { fields(operand.given, operand.path); }
   template <typename T> void field(const std::optional<T>& value) {
     field(value.has_value());
@@ -67,6 +68,7 @@ struct FieldReader {
     expect(parsed.has_value());
     storageClass = *parsed;
   }
+  void field(ErasureCode& code) { fields(code.data, code.parity); }
   void field(Operand& operand) { fields(operand.given, operand.path); }
   template <typename T> void field(std::optional<T>& value) {
     if (next<bool>()) value = next<T>();
@@ -100,6 +102,10 @@ void eachPolicyField(auto& coder, Errand& errand) {
   coder.fields(errand.options.enforce, errand.options.unenforce, errand.options.each);
 }
 
+void eachColdField(auto& coder, Errand& errand) {
+  coder.fields(errand.options.cold.code, errand.options.cold.afterSec);
+}
+
 bool namesFile(const std::string& zone) {
   return zone.starts_with('/') || zone.starts_with(':') || zone.find("..") != zone.npos;
 }
@@ -124,12 +130,15 @@ std::string encodeErrand(Errand errand) {
   eachField(out, errand);
   out.field(errand.operands.size());
   for (auto& operand : errand.operands) out.field(operand);
-  bool hasPolicy = errand.options.enforce || errand.options.unenforce || errand.options.each;
+  bool hasCold = !errand.options.cold.isEmpty();
+  bool hasPolicy =
+      errand.options.enforce || errand.options.unenforce || errand.options.each || hasCold;
   bool hasUsage = errand.options.byUser || errand.options.ofHistory || hasPolicy;
   if (errand.options.dryRun || errand.options.force || errand.columns > 0 || hasUsage)
     eachOptionalField(out, errand);
   if (hasUsage) eachUsageField(out, errand);
   if (hasPolicy) eachPolicyField(out, errand);
+  if (hasCold) eachColdField(out, errand);
   return out.bytes;
 }
 
@@ -145,6 +154,7 @@ Errand decodeErrand(const std::string& bytes) {
   if (!in.rest.empty()) eachOptionalField(in, errand);
   if (!in.rest.empty()) eachUsageField(in, errand);
   if (!in.rest.empty()) eachPolicyField(in, errand);
+  if (!in.rest.empty()) eachColdField(in, errand);
   expect(in.rest.empty() && errand.options.days.value_or(0) <= kKeepDaysMax);
   if (namesFile(errand.zone)) errand.zone.clear();
   return errand;

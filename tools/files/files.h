@@ -4,6 +4,7 @@
 // Thread: the loop's. The job and the options outlive the promise.
 // Errors: told to the job, or thrown as failCommand() does.
 
+#include "common/base/cold_rule.h"
 #include "common/base/storage_policy.h"
 #include "tools/files/job.h"
 
@@ -41,6 +42,7 @@ struct FileOptions {
 
   std::optional<uint8_t> replicas;  // policy; 0: the cluster's count
   std::optional<StorageClass> storageClass;
+  ColdOptions cold;
   std::optional<uint64_t> roundBytes, timeoutSec;
   void (*confirm)(const std::string& question) = nullptr;
   // Blocks, and throws unless the answer is yes. Null: there is no terminal, as for any deputy.

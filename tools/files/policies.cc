@@ -4,10 +4,12 @@
 
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "common/text/cold_text.h"
 #include "common/text/name_text.h"
 #include "common/text/shell_text.h"
 #include "common/text/size_text.h"
 #include "fuse-client/vfs/quotas.h"
+#include "tools/files/cold_report.h"
 #include "tools/files/refusal.h"
 
 #include <algorithm>
@@ -27,40 +29,38 @@ Task<DirectoryPolicy> policyAt(Job& job, InodeId directory, Operand operand) {
   co_return kj::mv(*found);
 }
 
-std::string toleranceText(const PolicyOutlook& outlook) {
-  if (outlook.diskFailures == 0) return "no failure: a lost disk loses files";
-  auto disks = "the loss of " + counted(outlook.diskFailures, "disk", "disks");
-  if (outlook.hostFailures == 0) return disks + ", but not of a machine";
-  return disks + " or " + counted(outlook.hostFailures, "machine", "machines");
-}
-
-std::string outlookText(const Operand& operand, StoragePolicy policy,
-                        const PolicyOutlook& outlook) {
+std::string outlookText(const Operand& operand, const PolicyPlan& plan) {
+  auto policy = plan.policy;
+  auto& outlook = plan.after;
   auto replicas = counted(outlook.replicas, "replica", "replicas");
   if (policy.replicas == 0) replicas += " (the cluster's count)";
   auto text = shown(operand.given) + ": " + replicas + ", class " + className(policy.storageClass) +
               "\n  space      " + amountOf(outlook.bytesFree) + " free of " +
-              amountOf(outlook.bytes) + "\n  survives   " + toleranceText(outlook) + "\n";
+              amountOf(outlook.bytes) + "\n  survives   " + Tolerance(outlook).text() + "\n";
   if (!outlook.obstacle.empty()) text += "  not met    " + shown(outlook.obstacle) + "\n";
-  return text;
+  return text + coldOutlookText(plan);
 }
 
-JsonRecord policyRecord(const std::string& path, StoragePolicy policy) {
+JsonRecord policyRecord(const std::string& path, StoragePolicy policy, ColdRule cold) {
   auto record = JsonRecord().text("path", path).number("replicas", policy.replicas);
-  return record.text("class", className(policy.storageClass));
+  record.text("class", className(policy.storageClass));
+  return record.text("cold", coldName(cold.code)).number("afterSec", cold.afterSec);
 }
 
-JsonRecord outlookRecord(const Operand& operand, StoragePolicy policy,
-                         const PolicyOutlook& outlook) {
-  auto record = policyRecord(operand.given, policy).number("effectiveReplicas", outlook.replicas);
+JsonRecord outlookRecord(const Operand& operand, const PolicyPlan& plan) {
+  auto& outlook = plan.after;
+  auto record = policyRecord(operand.given, plan.policy, plan.cold);
+  record.number("effectiveReplicas", outlook.replicas);
   record.number("bytes", outlook.bytes).number("bytesFree", outlook.bytesFree);
   record.number("diskFailures", outlook.diskFailures).number("hostFailures", outlook.hostFailures);
+  addColdOutlook(plan, record);
   return record.text("obstacle", outlook.obstacle);
 }
 
 JsonRecord withScanResult(JsonRecord record, const DirectoryPolicy& found) {
   record.number("misplacedBytes", found.misplacedBytes);
   record.number("underReplicatedBytes", found.underReplicatedBytes);
+  addColdProgress(found, record);
   return record.flag("scanned", found.isScanned);
 }
 
@@ -71,19 +71,40 @@ std::string misplacedText(const DirectoryPolicy& found) {
   return text + " (" + amountOf(found.underReplicatedBytes) + " with too few replicas)";
 }
 
-bool lowersRedundancy(const PolicyPlan& plan) {
-  return plan.after.replicas < plan.before.replicas ||
-         plan.after.diskFailures < plan.before.diskFailures ||
-         plan.after.hostFailures < plan.before.hostFailures;
+std::string loweringText(const PolicyPlan& plan) {  // empty: redundancy does not fall
+  Tolerance before(plan.before), after(plan.after);
+  if (plan.after.replicas < plan.before.replicas || after.isBelow(before)) {
+    return "from " + counted(plan.before.replicas, "replica", "replicas") + " surviving " +
+           before.text() + " to " + std::to_string(plan.after.replicas) + " surviving " +
+           after.text();
+  }
+  Tolerance coldBefore(plan.before, plan.coldBefore), coldAfter(plan.after, plan.coldAfter);
+  if (!coldAfter.isBelow(coldBefore)) return "";
+  return "for unchanged data from surviving " + coldBefore.text() + " to surviving " +
+         coldAfter.text();
+}
+
+void refuseUnmet(const Operand& operand, const PolicyPlan& plan, bool changesOnlyCold) {
+  if (!changesOnlyCold && !plan.after.obstacle.empty())
+    failCommand(kExitFailed, operand.given + ": " + plan.after.obstacle);
+  if (plan.coldAfter.code != plan.coldBefore.code && !plan.coldAfter.obstacle.empty())
+    failCommand(kExitFailed, operand.given + ": " + plan.coldAfter.obstacle);
+}
+
+void explainColdRefusal(const Operand& operand, std::optional<ColdRule> cold, Errno err) {
+  if (err != Errno::NOT_SUP || !cold.value_or(ColdRule()))
+    return explainPolicyRefusal(operand, err);
+  explainRefusal(operand, err,
+                 {{Errno::NOT_SUP,
+                   "this cluster cannot keep cold data yet; upgrade its servers, then run `dfs "
+                   "upgrade finalize`"}});
 }
 
 Task<void> consentToLowering(Job& job, const FileOptions& options, Operand operand,
                              PolicyPlan plan) {
-  if (options.yes || !lowersRedundancy(plan)) co_return;
-  auto warning = operand.given + ": this lowers redundancy, from " +
-                 counted(plan.before.replicas, "replica", "replicas") + " surviving " +
-                 toleranceText(plan.before) + " to " + std::to_string(plan.after.replicas) +
-                 " surviving " + toleranceText(plan.after);
+  auto lowering = loweringText(plan);
+  if (options.yes || lowering.empty()) co_return;
+  auto warning = operand.given + ": this lowers redundancy, " + lowering;
   if (options.confirm == nullptr)
     failCommand(kExitUnsafe, warning + "; repeat the command with --yes");
   co_await askUser(job, options, warning + ". Go on?");
@@ -111,21 +132,31 @@ Task<void> changePolicy(Job& job, const FileOptions& options, Operand operand, b
     wanted = {options.storageClass.value_or(old.policy.storageClass),
               options.replicas.value_or(old.policy.replicas)};
   }
-  auto plan = co_await planPolicy(job, directory->ino, wanted, operand);
-  if (!removes && !plan.after.obstacle.empty())
-    failCommand(kExitFailed, operand.given + ": " + plan.after.obstacle);
+  ColdChange cold{.expected = old.cold};
+  if (!options.cold.isEmpty()) cold.rule = options.cold.over(old.cold);
+  if (options.cold.afterSec && cold.rule == ColdRule())
+    failCommand(kExitUsage,
+                operand.given + ": --after needs --cold hdd, or a code like --cold 4+2");
+  auto plan = co_await planPolicy(job, directory->ino, wanted, operand, cold.rule);
+  if (!removes)
+    refuseUnmet(operand, plan,
+                cold.rule && old.directory == directory->ino && wanted == old.policy);
   co_await consentToLowering(job, options, operand, plan);
-  auto err = co_await job.remote().answered(
-      job.tree().vfs().policies().set(directory->ino, wanted, old.policy, job.tree().caller()));
-  explainPolicyRefusal(operand, err);
+  auto err = co_await job.remote().answered(job.tree().vfs().policies().set(
+      directory->ino, wanted, old.policy, job.tree().caller(), cold));
+  explainColdRefusal(operand, cold.rule, err);
 
   auto unconverted = co_await unconvertedAtMost(job, directory->ino, old, plan.policy, operand);
-  auto record = outlookRecord(operand, plan.policy, plan.after);
+  auto record = outlookRecord(operand, plan);
   record.number("unconvertedBytesMax", unconverted);
-  auto text = job.paragraph() + outlookText(operand, plan.policy, plan.after);
+  auto text = job.paragraph() + outlookText(operand, plan);
   if (unconverted > 0) {
     text += "  up to " + amountOf(unconverted) + " of existing data is not converted yet: run " +
             shown(applyCommand(operand)) + "\n";
+  }
+  if (plan.cold != old.cold) {
+    text += plan.cold ? "  data becomes cold" : "  cold data returns to replicas";
+    text += " in the background; `dfs policy show` tells the progress\n";
   }
   if (options.json) text = job.records().next(record);
   co_await job.print(text);
@@ -170,9 +201,10 @@ void explainPolicyRefusal(const Operand& operand, Errno err) {
 }
 
 Task<PolicyPlan> planPolicy(Job& job, InodeId directory, std::optional<StoragePolicy> policy,
-                            Operand operand) {
-  auto plan = co_await job.remote().answered(job.tree().vfs().policies().plan(directory, policy));
-  explainPolicyRefusal(operand, plan.err());
+                            Operand operand, std::optional<ColdRule> cold) {
+  auto plan =
+      co_await job.remote().answered(job.tree().vfs().policies().plan(directory, policy, cold));
+  explainColdRefusal(operand, cold, plan.err());
   co_return kj::mv(*plan);
 }
 
@@ -199,16 +231,16 @@ Task<void> showPolicy(Job& job, const FileOptions& options, Operand operand) {
   std::string source;
   if (!isDefault) source = co_await pathOfAncestor(job, directory, operand, found.directory);
   if (options.json) {
-    auto record = withScanResult(outlookRecord(operand, found.policy, plan.after), found);
+    auto record = withScanResult(outlookRecord(operand, plan), found);
     record.flag("default", isDefault).flag("own", found.directory == directory->ino);
     co_return co_await job.print(job.records().next(record.text("source", source)));
   }
   if (isDefault) source = "no directory: this is the default";
   if (source.empty()) source = "a directory above the root of this mount";
-  auto text = job.paragraph() + outlookText(operand, found.policy, plan.after);
+  auto text = job.paragraph() + outlookText(operand, plan);
   text += "  set on     " + shown(source) + "\n  misplaced  " + misplacedText(found);
   if (found.misplacedBytes > 0) text += " at the last scan; `dfs policy apply` converts it";
-  co_await job.print(text + "\n");
+  co_await job.print(text + "\n" + coldProgressText(found));
 }
 
 Task<void> listPolicies(Job& job, const FileOptions& options, Operand operand) {
@@ -222,6 +254,8 @@ Task<void> listPolicies(Job& job, const FileOptions& options, Operand operand) {
   std::string text;
   std::vector<kj::String> unmet;
   std::vector<Cells> rows = {{"REPLICAS", "CLASS", "MISPLACED", "DIRECTORY"}};
+  bool showsCold = std::ranges::any_of(*all, [](auto& one) { return !coldFigures(one).empty(); });
+  if (showsCold) rows[0].insert(rows[0].end() - 1, {"COLD", "DATA"});
   std::map<StoragePolicy, std::string> obstacles;
   for (auto& one : *all) {
     if (!obstacles.contains(one.policy)) {
@@ -231,12 +265,16 @@ Task<void> listPolicies(Job& job, const FileOptions& options, Operand operand) {
     auto& obstacle = obstacles[one.policy];
     auto path = operand.below(one.path.empty() ? "" : "/" + one.path).given;
     if (options.json) {
-      auto record = policyRecord(path, one.policy).text("obstacle", obstacle);
+      auto record = policyRecord(path, one.policy, one.cold).text("obstacle", obstacle);
       text += job.records().next(withScanResult(record, one));
     } else {
       if (!obstacle.empty()) unmet.push_back(kj::str(path, ": not met: ", obstacle));
       rows.push_back({one.policy.replicas == 0 ? "default" : std::to_string(one.policy.replicas),
                       className(one.policy.storageClass), misplacedText(one), path});
+      if (showsCold)
+        rows.back().insert(rows.back().end() - 1, {coldRuleText(one.cold), coldFigures(one)});
+      if (auto& why = one.coldProgress.obstacle; !why.empty())
+        unmet.push_back(kj::str(path, ": held up: ", why));
     }
   }
   if (!options.json) text = job.paragraph() + tableText(kj::mv(rows));

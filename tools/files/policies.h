@@ -14,7 +14,8 @@ std::string applyCommand(const Operand& directory);  // "`dfs policy apply DIR`"
 void explainPolicyRefusal(const Operand& operand, Errno err);  // throws unless `err` is OK
 
 Task<PolicyPlan> planPolicy(Job& job, InodeId directory, std::optional<StoragePolicy> policy,
-                            Operand operand);  // as Policies::plan(); throws likewise
+                            Operand operand, std::optional<ColdRule> cold = {});
+// As Policies::plan(); throws likewise.
 
 Task<void> askUser(Job& job, const FileOptions& options, std::string question);
 // Throws (failed) unless the answer is yes. REQUIRES: options.confirm.

@@ -1,10 +1,11 @@
 // dfs policy wait. Only `apply` moves misplaced blocks, so it waits for these only while one runs.
-// The cluster repairs chains by itself.
+// The cluster repairs chains and converts cold data by itself.
 
 #include "common/async/waiting.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/size_text.h"
+#include "fuse-client/vfs/quotas.h"
 #include "tools/files/leader_calls.h"
 #include "tools/files/placement_walk.h"
 #include "tools/files/policies.h"
@@ -51,6 +52,8 @@ class PolicyWait {
  private:
   Task<void> walk(HeldInode top);
   Task<void> lookAtCluster();
+  Task<std::vector<DirectoryPolicy>> policiesOver(InodeId top);
+  Task<void> lookAtColdData(InodeId top);
   Task<void> remind(InodeId top);
   void giveUpIfFutile();
   std::string reason() const;
@@ -62,7 +65,12 @@ class PolicyWait {
   LeaderCalls leader_;
   kj::Own<PlacementSurvey> survey_;
   uint64_t chains_ = 0;
+  ColdProgress cold_;  // of all policies that apply in the tree
+  bool isColdCounted_ = false;
+  std::optional<uint64_t>
+      committedMs_;          // what was written before the command was committed by then
   bool seesCluster_ = true;  // not on a restricted machine
+  bool seesColdData_ = true;
   bool isApplyRunning_ = false;
   const uint64_t beganMs_ = nowMs();
   uint64_t progressMs_ = beganMs_, applySeenMs_ = beganMs_, walkedMs_ = 0, nextWalkMs_ = 0;
@@ -94,8 +102,45 @@ Task<void> PolicyWait::lookAtCluster() {
   if (isApplyRunning_) applySeenMs_ = nowMs();
 }
 
+Task<std::vector<DirectoryPolicy>> PolicyWait::policiesOver(InodeId top) {
+  auto& policies = job_.tree().vfs().policies();
+  auto all = co_await job_.remote().answered(policies.list(top, job_.tree().caller()));
+  explainPolicyRefusal(operand_, all.err());
+  auto nearest = co_await job_.remote().answered(policies.nearest(top));
+  explainPolicyRefusal(operand_, nearest.err());
+  if (nearest->directory != top) all->push_back(*nearest);
+  co_return kj::mv(*all);
+}
+
+Task<void> PolicyWait::lookAtColdData(InodeId top) {
+  auto askedMs = nowMs();
+  auto all = co_await policiesOver(top);
+  if (!committedMs_ && std::ranges::any_of(all, [](auto& one) { return bool(one.cold); })) {
+    // This makes mounts commit what they have written. If it fails, only committed data counts.
+    [[maybe_unused]] auto usage = co_await job_.remote().answered(
+        job_.tree().vfs().quotas().usage(top, Quotas::Freshness::CURRENT));
+    committedMs_ = askedMs = nowMs();
+    all = co_await policiesOver(top);
+  }
+  auto before = std::exchange(cold_, {}).counts;
+  for (auto& one : all) {
+    cold_.counts += one.coldProgress.counts;
+    cold_.countedAgoMs = std::max(cold_.countedAgoMs, one.coldProgress.countedAgoMs);
+    if (cold_.obstacle.empty()) cold_.obstacle = one.coldProgress.obstacle;
+    if (one.hidesColdProgress && std::exchange(seesColdData_, false))
+      job_.progress().say("dfs: this machine may not see the cold data of the enclosing policy");
+  }
+  isColdCounted_ = cold_.countedAgoMs <= askedMs - committedMs_.value_or(beganMs_);
+  if (cold_.counts.dueBytes() < before.dueBytes()) progressMs_ = nowMs();
+}
+
 std::string PolicyWait::reason() const {
   if (survey_->files > 0) return "`dfs policy apply` to convert " + survey_->misplacedText();
+  if (auto due = cold_.counts.dueBytes(); due != 0) {
+    return "the conversion of " + sizeText(static_cast<double>(due)) +
+           (cold_.obstacle.empty() ? "" : "; " + cold_.obstacle);
+  }
+  if (chains_ == 0) return "the name server to count the cold data";
   return "the repair of " + counted(chains_, "chain", "chains") + "; see `dfs status`";
 }
 
@@ -129,7 +174,9 @@ Task<void> PolicyWait::run(HeldInode top) {
       co_await walk(top);
     if (survey_->unseen > 0) failCommand(kExitPartial, survey_->unseenText());
     if (seesCluster_) co_await lookAtCluster();
-    if (survey_->files == 0 && chains_ == 0) co_return;
+    co_await lookAtColdData(top->ino);
+    if (survey_->files == 0 && chains_ == 0 && isColdCounted_ && cold_.counts.dueBytes() == 0)
+      co_return;
     giveUpIfFutile();
     if (nowMs() >= remindMs) {
       co_await remind(top->ino);
@@ -145,6 +192,7 @@ JsonRecord PolicyWait::record() const {
   if (survey_.get() == nullptr) return record;
   record.number("files", survey_->files).number("bytes", survey_->bytes);
   record.number("underReplicatedBytes", survey_->underReplicatedBytes);
+  record.number("coldBytes", cold_.counts.coldBytes).number("dueBytes", cold_.counts.dueBytes());
   return record.number("incompleteChains", chains_).flag("applyRunning", isApplyRunning_);
 }
 

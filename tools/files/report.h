@@ -34,6 +34,9 @@ class JsonRecord {
   JsonRecord& text(const char* key, const std::string& value);
   JsonRecord& texts(const char* key, const std::vector<std::string>& values);
   JsonRecord& number(const char* key, uint64_t value) { return add(key, std::to_string(value)); }
+  JsonRecord& signedNumber(const char* key, int64_t value) {
+    return add(key, std::to_string(value));
+  }
   JsonRecord& flag(const char* key, bool value) { return add(key, value ? "true" : "false"); }
   JsonRecord& moment(const char* key, Time value);  // zero: null
   JsonRecord& attributes(const Attr& attr);

@@ -27,10 +27,12 @@ std::string commandsFor(const PathSettings& one) {
   };
   auto limitText = [](uint64_t limit) { return limit == 0 ? "none" : std::to_string(limit); };
   if (auto policy = one.policy) {
-    // With both options, so that it does not depend on the policy that encloses the copy.
+    // With all options, so that it does not depend on the policy that encloses the copy.
     auto replicas = policy->replicas == 0 ? "default" : std::to_string(policy->replicas);
+    auto cold = " --cold " + coldName(one.cold.code);
+    if (one.cold) cold += " --after " + exactDuration(one.cold.afterSec);
     add("policy set",
-        "--replicas " + replicas + " --class " + className(policy->storageClass) + " --yes");
+        "--replicas " + replicas + " --class " + className(policy->storageClass) + cold + " --yes");
   }
   if (!one.limit.isZero())
     add("quota set", limitText(one.limit.bytes) + " --inodes " + limitText(one.limit.inodes));

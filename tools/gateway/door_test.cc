@@ -96,10 +96,12 @@ TEST(GatewayStatus, TellsNoPaths) {
       "sessions": [{"host": "client1", "what": "secret"}], "health": {"issues": [
       {"code": "RECALL_WAITING", "what": "secret"}, {"what": "cannot write /a secret"},
       {"code": "POLICY_NOT_MET", "what": "in /a secret, /b"}]},
-      "policies": {"count": 1, "directories": [{"path": "secret"}]}})",
+      "policies": {"count": 1, "cold": {}, "directories": [{"path": "secret", "cold": {"code": "4+2"}}]}})",
                            true);
   EXPECT_EQ(told.find("secret"), told.npos) << told;
   EXPECT_NE(told.find("client1"), told.npos);
+  EXPECT_NE(told.find("4+2"), told.npos);
+  EXPECT_EQ(publicStatus(told, false).find("4+2"), told.npos);
   EXPECT_EQ(publicStatus(told, false).find("client1"), told.npos);
 }
 

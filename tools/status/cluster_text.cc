@@ -1,5 +1,6 @@
 #include "tools/status/cluster_text.h"
 
+#include "common/text/cold_text.h"
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
 #include "common/text/table_text.h"
@@ -60,6 +61,29 @@ void printPolicies(std::ostream& out, const status::Policies& policies) {
   }
   out << tableText(std::move(rows));
   if (others != 0) out << "  and " << others << " more: `dfs policy ls`\n";
+}
+
+void printCold(std::ostream& out, const status::Policies& policies) {
+  constexpr size_t kRulesPrinted = 10;
+  if (!policies.cold) return;
+  auto& total = policies.cold->progress;
+  out << "cold     " << coldCountsText(total.counts) << "\n";
+  std::vector<Cells> rows;
+  for (auto& one : policies.directories) {
+    if (!one.cold || rows.size() == kRulesPrinted) continue;
+    rows.push_back({one.isDefault ? "  (no policy)" : "  " + one.path,
+                    coldRuleText(one.cold->rule()), coldCountsText(one.cold->progress.counts)});
+  }
+  out << tableText(std::move(rows));
+  if (!total.obstacle.empty()) out << "  held up: " << total.obstacle << "\n";
+}
+
+void printStripes(std::ostream& out, const status::Stripes& stripes) {
+  out << "stripes  " << stripes.count << ", with " << sizeText(stripes.fragmentBytes)
+      << " of fragments";
+  if (stripes.degraded != 0) out << ", " << stripes.degraded << " degraded";
+  if (stripes.unavailable != 0) out << ", " << stripes.unavailable << " unavailable";
+  out << "\n";
 }
 
 void printStores(std::ostream& out, const std::vector<status::Store>& stores, bool withClasses) {
@@ -195,6 +219,8 @@ void printContents(std::ostream& out, const status::Cluster& cluster) {
   if (cluster.quotas)
     printQuotasAndSnapshots(out, *cluster.quotas, cluster.snapshots.value_or(status::Snapshots()));
   if (cluster.policies) printPolicies(out, *cluster.policies);
+  if (cluster.policies) printCold(out, *cluster.policies);
+  if (cluster.stripes) printStripes(out, *cluster.stripes);
   if (cluster.backup) printBackup(out, *cluster.backup);
   printOffsite(out, cluster);
   printStores(out, cluster.stores, isHybrid);

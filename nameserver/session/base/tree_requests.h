@@ -29,6 +29,7 @@ class TreeRequests {
   static constexpr size_t kListedPerCall = 256;  // with their paths they fit in a frame
 
   bool isAdministrator(const TreeClient& client, schema::Credentials::Reader user);
+  size_t nameServers() { return replicator_.status().members; }
   bool supports(Feature feature);
   Task<Errno> require(Feature feature, bool mayRaise);
   // NOT_SUP.

@@ -1,6 +1,7 @@
 #include "nameserver/session/calls/command_audit.h"
 
 #include "common/base/limits.h"
+#include "common/text/cold_text.h"
 #include "common/text/limit_text.h"
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
@@ -86,6 +87,8 @@ CommandAudit::Actions CommandAudit::actionsOf(Rpc::SetPolicyParams::Reader param
   auto what = set.hasPolicy() ? std::string("set a storage policy of class ") +
                                     className(policy.storageClass) + " and " + replicas
                               : "remove the storage policy";
+  if (auto cold = fromWire(set.getCold()); set.hasPolicy() && set.hasCold())
+    what += " (cold: " + coldRuleText(cold) + ")";
   return {{auditedUid(params.getCredentials()), what + " on " + pathOf(set.getDirectory())}};
 }
 

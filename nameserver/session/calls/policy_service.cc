@@ -16,16 +16,45 @@ std::optional<StoragePolicy> wantedPolicy(schema::SetPolicy::Reader set) {
   return set.hasPolicy() ? std::optional(fromWire(set.getPolicy())) : std::nullopt;
 }
 
+ColdRule wantedCold(meta::Store& store, schema::SetPolicy::Reader set) {
+  if (set.hasPolicy() && set.hasCold()) return fromWire(set.getCold());
+  return meta::coldRuleIn(store, InodeId(set.getDirectory()));
+}
+
 }  // namespace
 
-void PolicyService::describe(meta::NearestPolicy policy, PolicyAudit::Tick scanned,
+ColdOutlook PolicyService::coldOutlook(ColdRule rule, uint8_t replicas) {
+  if (!rule) return {};
+  auto code = rule.codeFor(replicas);
+  auto of = cluster_.stripeOutlook(code);
+  return {code, of.bytes, of.bytesFree, of.diskFailures, of.hostFailures, of.canHeal, of.obstacle};
+}
+
+bool PolicyService::canMeet(InodeId directory, StoragePolicy policy, ColdRule cold) {
+  // Only what changes is checked, so that the rest can be changed while stores are missing.
+  auto store = queries_.store();
+  auto outlook = cluster_.outlook(policy);
+  if (!outlook.obstacle.empty() && policy != meta::ownPolicy(store, directory)) return false;
+  auto replicasBefore = meta::replicasOf(store, meta::policyOf(store, directory));
+  return cold.codeFor(outlook.replicas) ==
+             meta::coldRuleIn(store, directory).codeFor(replicasBefore) ||
+         coldOutlook(cold, outlook.replicas).obstacle.empty();
+}
+
+void PolicyService::describe(meta::NearestPolicy policy, Scanned scanned,
                              schema::DirectoryPolicy::Builder to) {
   auto misplaced = audit_.countOf(policy.directory);
   to.setDirectory(policy.directory.value);
   toWire(policy.policy, to.initPolicy());
   to.setMisplacedBytes(misplaced.bytes);
   to.setUnderReplicatedBytes(misplaced.underReplicatedBytes);
-  to.setIsScanned(audit_.isScanned(policy.directory, scanned));
+  to.setIsScanned(audit_.isScanned(policy.directory, scanned.upTo));
+  auto store = queries_.store();
+  auto progress = cold_.progressOf(policy.directory, scanned.coldAgoMs);
+  toWire(meta::ownColdRule(store, policy.directory), to.initCold());
+  toWire(progress.counts, to.initColdCounts());
+  to.setColdObstacle(progress.obstacle.c_str());
+  to.setColdCountedAgoMs(progress.countedAgoMs);
 }
 
 Task<Errno> PolicyService::serve(TreeClient client, Rpc::NearestPolicyParams::Reader params,
@@ -35,11 +64,15 @@ Task<Errno> PolicyService::serve(TreeClient client, Rpc::NearestPolicyParams::Re
   auto store = queries_.store();
   auto nearest = meta::nearestPolicy(store, directory);
   auto reply = results.initPolicy();
-  describe(nearest, audit_.scannedUpTo(), reply);
+  describe(nearest, scanState(), reply);
   auto top = nearest.directory ? nearest.directory : kRootInode;
-  if (client.restrictions && reply.getMisplacedBytes() != 0 &&
-      !queries_.subtree(*client.restrictions).contains(top)) {
-    // The figures include files outside.
+  if (!client.restrictions || queries_.subtree(*client.restrictions).contains(top))
+    co_return Errno::OK;
+  // The figures include files outside.
+  reply.setHidesColdCounts(cold_.byPolicy().contains(nearest.directory));
+  reply.initColdCounts();
+  reply.setColdObstacle("");
+  if (reply.getMisplacedBytes() != 0) {
     reply.setMisplacedBytes(0);
     reply.setUnderReplicatedBytes(0);
     reply.setIsScanned(false);
@@ -65,7 +98,7 @@ Task<Errno> PolicyService::serve(TreeClient client, Rpc::PoliciesParams::Reader 
     results.setNext(one.value);
     break;
   }
-  auto scanned = audit_.scannedUpTo();
+  auto scanned = scanState();
   auto list = results.initPolicies(found.size());
   for (unsigned i = 0; i < list.size(); ++i) {
     auto& [directory, path] = found[i];
@@ -82,27 +115,38 @@ Task<Errno> PolicyService::serve(TreeClient, Rpc::PlanPolicyParams::Reader param
   auto store = queries_.store();
   auto parent = directory == kRootInode ? InodeId() : store.inode(directory).orDefault({}).parent;
   auto after = wantedPolicy(params.getSet()).value_or(meta::nearestPolicy(store, parent).policy);
-  if (!after.isValid()) co_return Errno::INVAL;
+  auto cold = params.getSet().hasPolicy() ? wantedCold(store, params.getSet())
+                                          : meta::coldRuleIn(store, parent);
+  if (!after.isValid() || !cold.isValid()) co_return Errno::INVAL;
   toWire(after, results.initPolicy());
   toWire(cluster_.outlook(meta::policyOf(store, directory)), results.initBefore());
   toWire(cluster_.outlook(after), results.initAfter());
+  toWire(cold, results.initCold());
+  toWire(coldOutlook(meta::coldRuleIn(store, directory), results.getBefore().getReplicas()),
+         results.initColdBefore());
+  toWire(coldOutlook(cold, results.getAfter().getReplicas()), results.initColdAfter());
+  results.setNameServers(static_cast<uint8_t>(requests_.nameServers()));
   co_return Errno::OK;
 }
 
 Task<Errno> PolicyService::serve(TreeClient client, Rpc::SetPolicyParams::Reader params,
-                                 Rpc::SetPolicyResults::Builder) {
+                                 Rpc::SetPolicyResults::Builder results) {
+  results.setKnowsCold(true);
   auto wanted = params.getSet();
   InodeId directory(wanted.getDirectory());
   auto policy = wantedPolicy(wanted);
   if (!requests_.isAdministrator(client, params.getCredentials())) co_return Errno::PERM;
   if (auto err = requests_.checkDirectory(directory); err != Errno::OK) co_return err;
-  if (policy && !policy->isValid()) co_return Errno::INVAL;
   auto store = queries_.store();
-  if (requests_.supports(Feature::STORAGE_CLASSES) && policy == meta::ownPolicy(store, directory))
+  auto cold = wantedCold(store, wanted);
+  if ((policy && !policy->isValid()) || !cold.isValid()) co_return Errno::INVAL;
+  if (requests_.supports(Feature::STORAGE_CLASSES) && policy == meta::ownPolicy(store, directory) &&
+      cold == meta::coldRuleIn(store, directory))
     co_return Errno::OK;
   // Before the format rises, which cannot be undone.
-  if (policy && !cluster_.outlook(*policy).obstacle.empty()) co_return Errno::RANGE;
-  auto err = co_await requests_.require(Feature::STORAGE_CLASSES, policy.has_value());
+  if (policy && !canMeet(directory, *policy, cold)) co_return Errno::RANGE;
+  auto err = co_await requests_.require(cold ? Feature::COLD_DATA : Feature::STORAGE_CLASSES,
+                                        policy.has_value());
   if (err != Errno::OK) co_return err;
 
   auto command = stamper_.own();
@@ -110,41 +154,59 @@ Task<Errno> PolicyService::serve(TreeClient client, Rpc::SetPolicyParams::Reader
   set.setDirectory(directory.value);
   if (policy) toWire(*policy, set.initPolicy());
   if (wanted.hasExpected()) toWire(fromWire(wanted.getExpected()), set.initExpected());
+  if (wanted.hasCold()) toWire(cold, set.initCold());
+  if (wanted.hasExpectedCold()) toWire(fromWire(wanted.getExpectedCold()), set.initExpectedCold());
   auto applied = co_await barrier_.proposeDrained(directory, kj::mv(command));
   co_return applied.err();
 }
 
 // --- status ---
 
+std::vector<InodeId> PolicyService::mostNotable(size_t max) {
+  auto store = queries_.store();
+  auto& counts = audit_.counts();
+  std::vector<std::pair<InodeId, Misplaced>> worst(std::min(max, counts.size()));
+  std::partial_sort_copy(counts.begin(), counts.end(), worst.begin(), worst.end(),
+                         [](const auto& a, const auto& b) {
+                           return std::tie(a.second.underReplicatedBytes, a.second.bytes, b.first) >
+                                  std::tie(b.second.underReplicatedBytes, b.second.bytes, a.first);
+                         });
+  std::vector<InodeId> listed;
+  auto add = [&](InodeId directory) {
+    if (listed.size() < max && std::ranges::count(listed, directory) == 0)
+      listed.push_back(directory);
+  };
+  for (auto& one : worst) add(one.first);
+  for (auto& [directory, figures] : cold_.byPolicy()) {
+    if (listed.size() == max) break;
+    if (!directory || meta::ownPolicy(store, directory)) add(directory);
+  }
+  for (auto directory : meta::directoriesWithPolicies(store, InodeId(), max)) add(directory);
+  return listed;
+}
+
 PolicySummary PolicyService::summary(size_t listedMax) {
   auto store = queries_.store();
   PolicySummary all;
   all.count = meta::policyCount(store);
   all.isScanned = audit_.isScanned(audit_.scannedUpTo());
-  auto& counts = audit_.counts();
-  for (auto& [directory, one] : counts) {
+  for (auto& [directory, one] : audit_.counts()) {
     all.misplaced.bytes += one.bytes;
     all.misplaced.underReplicatedBytes += one.underReplicatedBytes;
   }
-  std::vector<std::pair<InodeId, Misplaced>> listed(std::min(listedMax, counts.size()));
-  std::partial_sort_copy(counts.begin(), counts.end(), listed.begin(), listed.end(),
-                         [](const auto& a, const auto& b) {
-                           return std::tie(a.second.underReplicatedBytes, a.second.bytes, b.first) >
-                                  std::tie(b.second.underReplicatedBytes, b.second.bytes, a.first);
-                         });
-  for (auto directory : meta::directoriesWithPolicies(store, InodeId(), listedMax)) {
-    if (listed.size() < listedMax && !counts.contains(directory))
-      listed.emplace_back(directory, Misplaced());
-  }
+  auto cold = cold_.total();
+  if (cold.counts != ColdCounts() || meta::hasColdRules(store)) all.cold = cold;
   meta::WalkBudget budget;
-  for (auto& [directory, misplaced] : listed) {
+  for (auto directory : mostNotable(listedMax)) {
     if (budget.isSpent()) break;
     budget.spend(store, directory);
     auto paths = queries_.paths(directory ? directory : kRootInode);
     auto path = paths.ok() && !paths->empty() ? paths->front().substr(0, kTargetBytesMax)
                                               : "inode " + std::to_string(directory.value);
-    all.policies.push_back(
-        {path, meta::ownPolicy(store, directory).value_or(StoragePolicy()), misplaced, !directory});
+    all.policies.push_back({path, meta::ownPolicy(store, directory).value_or(StoragePolicy()),
+                            audit_.countOf(directory), !directory,
+                            meta::ownColdRule(store, directory),
+                            cold_.progressOf(directory, cold.countedAgoMs)});
   }
   return all;
 }

@@ -1,9 +1,10 @@
 #pragma once
-// The calls of a session about storage policies, as in namespace.capnp, and what the status shows of them (J4, J6).
+// The calls of a session about storage policies, as in namespace.capnp, and what the status shows of them (J4, J6, Z3).
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 // REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
 
+#include "nameserver/blocks/cold_selector.h"
 #include "nameserver/blocks/policy_audit.h"
 #include "nameserver/session/base/tree_requests.h"
 #include "nameserver/session/leases/lease_barrier.h"
@@ -14,8 +15,9 @@ struct PolicyReport {
   std::string path;  // "/a/b"
   StoragePolicy policy;
   Misplaced misplaced;
-  bool isDefault =
-      false;  // it stands for all files under no policy, and is listed only if some are misplaced
+  bool isDefault = false;  // all files under no policy; listed only if some are misplaced or cold
+  ColdRule cold = {};
+  ColdProgress coldProgress = {};
 };
 
 struct PolicySummary {
@@ -24,20 +26,22 @@ struct PolicySummary {
   uint64_t count = 0;     // of directories with a policy
   Misplaced misplaced;    // in all
   bool isScanned = true;  // otherwise the bytes may be too low
+  std::optional<ColdProgress> cold;  // in all; none: there is no rule, and no live file is cold
   std::vector<PolicyReport> policies;
-  // The worst first, then the oldest. Very deep ones are left out beyond a WalkBudget (L8).
+  // The worst first, then those with cold data, then the oldest. Very deep ones are left out beyond a WalkBudget (L8).
 };
 
 class PolicyService {
  public:
   PolicyService(Queries& queries, Cluster& cluster, Stamper& stamper, LeaseBarrier& barrier,
-                TreeRequests& requests, PolicyAudit& audit)
+                TreeRequests& requests, PolicyAudit& audit, ColdSelector& cold)
       : queries_(queries),
         cluster_(cluster),
         stamper_(stamper),
         barrier_(barrier),
         requests_(requests),
-        audit_(audit) {}
+        audit_(audit),
+        cold_(cold) {}
   KJ_DISALLOW_COPY(PolicyService);
 
   using Rpc = schema::Session;
@@ -54,8 +58,16 @@ class PolicyService {
   void addHealth(std::vector<HealthSentence>& all);
 
  private:
-  void describe(meta::NearestPolicy policy, PolicyAudit::Tick scanned,
-                schema::DirectoryPolicy::Builder to);
+  struct Scanned {
+    PolicyAudit::Tick upTo;
+    uint64_t coldAgoMs;
+  };
+
+  Scanned scanState() { return {audit_.scannedUpTo(), cold_.countedAgoMs()}; }
+  ColdOutlook coldOutlook(ColdRule rule, uint8_t replicas);
+  bool canMeet(InodeId directory, StoragePolicy policy, ColdRule cold);
+  std::vector<InodeId> mostNotable(size_t max);
+  void describe(meta::NearestPolicy policy, Scanned scanned, schema::DirectoryPolicy::Builder to);
 
   Queries& queries_;
   Cluster& cluster_;
@@ -63,6 +75,7 @@ class PolicyService {
   LeaseBarrier& barrier_;
   TreeRequests& requests_;
   PolicyAudit& audit_;
+  ColdSelector& cold_;
 };
 
 }  // namespace dfs

@@ -144,6 +144,26 @@ TEST(PolicyService, OnlyAnAdministratorSetsWhatTheHardwareCanMeet) {
   EXPECT_EQ(w.nearest(w.directory).getPolicy().getDirectory(), 0U);
 }
 
+TEST(PolicyService, OnlyANewCodeMustFitTheHardware) {
+  PolicyCalls w;
+  auto set = [&w](ColdRule rule) {
+    auto request = w.a.s().setPolicyRequest();
+    request.initSet().setDirectory(w.directory);
+    toWire(kThreeReplicas, request.getSet().initPolicy());
+    toWire(rule, request.getSet().initCold());
+    return request.send().wait(w.world.scope).getErr();
+  };
+  EXPECT_EQ(set({{9, 9}}), Errno::INVAL);
+  EXPECT_EQ(set({{2, 1}, 5}), Errno::OK);
+  w.cluster.obstacle = w.cluster.stripeObstacle = "too few hosts";
+  EXPECT_EQ(set({{4, 2}, 5}), Errno::RANGE);
+  EXPECT_EQ(set({{2, 1}, 9}), Errno::OK);
+  EXPECT_EQ(w.nearest(w.directory).getPolicy().getCold().getAfterSec(), 9U);
+  EXPECT_TRUE(w.sessions->policySummary().cold);
+  EXPECT_EQ(set({}), Errno::OK);
+  EXPECT_FALSE(w.sessions->policySummary().cold);
+}
+
 TEST(PolicyService, ListsManyInPagesAndSummarizesFew) {
   PolicyCalls w;
   constexpr size_t kCount = TreeRequests::kListedPerCall + 5;

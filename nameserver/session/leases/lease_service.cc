@@ -114,6 +114,22 @@ kj::Promise<void> LeaseService::recall(const std::vector<InodeId>& inos) {
   return kj::joinPromises(recalls.finish());
 }
 
+void LeaseService::askBack(InodeId ino) {
+  constexpr size_t kAskedBackMax = 256;
+  constexpr uint64_t kHeardWithinMs = 3'000;
+  auto* holder = sessions_.find(table_.holder(ino));
+  if (holder == nullptr || clock_.bootMs() - holder->heardMs >= kHeardWithinMs) return;
+  if (askedBack_.size() < kAskedBackMax && askedBack_.insert(ino).second)
+    tasks_.add(recallBriefly(ino));
+}
+
+Task<void> LeaseService::recallBriefly(InodeId ino) {
+  constexpr uint64_t kPatienceMs = 2'000;
+  KJ_DEFER(askedBack_.erase(ino));
+  kj::Promise<void> recalled = recall(ino);
+  co_await recalled.exclusiveJoin(clock_.timer().afterDelay(kPatienceMs * kj::MILLISECONDS));
+}
+
 kj::Promise<bool> LeaseService::holderAnswers(InodeId ino, SessionId asking) {
   constexpr uint64_t kPatienceMs = 2'000;
   if (!table_.heldByOther(ino, asking)) return true;

@@ -46,6 +46,8 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   Task<void> recall(InodeId ino);  // resolves once nobody has held it for a moment
   kj::Promise<void> recall(const std::vector<InodeId>& inos);
   void startRecall(InodeId ino) { tasks_.add(recall(ino)); }
+  void askBack(
+      InodeId ino);  // a recall that is given up, or not begun, before it would evict anybody
   kj::Promise<bool> holderAnswers(InodeId ino, SessionId asking);
   // Within two seconds; true if no other session holds it. Unlike a recall, this evicts nobody.
   void noteDirectoryMoved() { directoryMoved_ = true; }
@@ -53,6 +55,7 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   void tick();
 
  private:
+  Task<void> recallBriefly(InodeId ino);
   void sendRecall(SessionId session, InodeId ino, uint64_t sequence) override;
   void nowHolds(SessionId session, InodeId ino) override { holders_.note({ino, session}); }
   void leaseEnded(InodeId ino) override { durable_.leaseEnded(ino); }
@@ -74,6 +77,7 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   DataVersions versions_;
   DurableVersions durable_;
   LastUsers writers_;
+  std::set<InodeId> askedBack_;
   bool directoryMoved_ = false;
   uint64_t recallsSent_ = 0;
 };

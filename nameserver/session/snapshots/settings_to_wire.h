@@ -33,6 +33,7 @@ inline void describeSettings(const meta::DirectorySettings& settings,
   toWire(settings.eachLimit, to.initEachLimit());
   if (settings.enforcedRule) describeRule(*settings.enforcedRule, true, to.initEnforcedRule());
   if (settings.policy) toWire(*settings.policy, to.initPolicy());
+  if (settings.cold) toWire(settings.cold, to.initCold());
 }
 
 }  // namespace dfs

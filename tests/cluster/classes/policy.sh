@@ -17,6 +17,8 @@ for count in 0 8 2x 300; do ends_with 2 'not a valid replica count' policy set t
 ends_with 2 'not a class' policy set tree --class tape
 ends_with 2 'it is empty' policy set tree --class ''
 ends_with 2 'not a valid duration' policy wait tree --timeout soon
+for code in ssd 1+1 9+1 4+0 4+4 4+22; do ends_with 2 'not valid for --cold' policy set tree --cold $code; done
+ends_with 2 'needs --cold' policy set tree --after 1d
 ends_with 2 'not a valid round' policy apply tree --round 1
 ends_with 4 'No such file' policy set none --class ssd
 ends_with 4 'Not a directory' policy set tree/db/before --class ssd
@@ -97,6 +99,7 @@ equal "$(user_dfs 1001 policy ls --json | jq -r '.entries[].path' | xargs)" "./t
 ends_with 0 'all files meet' user_dfs 1001 policy wait tree/db/logs
 chown 1002 .
 ends_with 8 'lowers redundancy' user_dfs 1002 policy set tree/db/logs --replicas 1
+ends_with 1 'on 11 hosts' user_dfs 1002 policy set tree --cold 8+3 --after 1d
 user_dfs 1002 policy set tree/db/logs --replicas default > /dev/null
 equal "$(policy_of tree/db/logs)" "0 ssd"
 ends_with 0 '2 files .* converted' user_dfs 1002 policy apply tree --yes

@@ -42,6 +42,15 @@ struct PolicyWorld : PastWorld {
     };
     return run(command).err;
   }
+  Errno setCold(uint64_t directory, ColdRule rule, std::optional<ColdRule> expected = {}) {
+    auto command = [&, policy = policyOf(directory)](auto d) {
+      d.initSetPolicy().setDirectory(directory);
+      toWire(policy, d.getSetPolicy().initPolicy());
+      toWire(rule, d.getSetPolicy().initCold());
+      if (expected) toWire(*expected, d.getSetPolicy().initExpectedCold());
+    };
+    return run(command).err;
+  }
   uint64_t policyDirectory(const std::string& name, StoragePolicy policy, uint64_t parent = kTop) {
     auto ino = mkdir(parent, name).ino;
     EXPECT_EQ(setPolicy(ino, policy), Errno::OK);

@@ -109,6 +109,10 @@ class FakeCluster final : public dfs::Cluster {
   PolicyOutlook outlook(StoragePolicy policy) override {
     return {.replicas = policy.replicas, .obstacle = obstacle};
   }
+  void wantStripe(ChainId chain, ErasureCode code) override { wantedStripes.insert({chain, code}); }
+  StripeOutlook stripeOutlook(ErasureCode) override { return {.obstacle = stripeObstacle}; }
+  const StripeReport* stripeReport(StripeId) override { return nullptr; }
+  StripeCounts stripeCounts() override { return {}; }
   std::vector<StorageClass> separateClasses() override {
     if (classes.empty()) return {StorageClass::ANY};
     return {StorageClass::SSD, StorageClass::HDD};
@@ -121,7 +125,7 @@ class FakeCluster final : public dfs::Cluster {
   }
   void addHealth(HealthPart, std::vector<HealthSentence>&) override {}
   std::vector<NodeStatus> nodes() override { return {}; }
-  kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return nullptr; }
+  kj::Maybe<schema::NodeControl::Client> control(NodeId) override { return everyStore; }
   kj::Promise<AdminReply> execute(AdminCommand) override { return kj::NEVER_DONE; }
   kj::Promise<void> advanceEpochs(EpochScope) override { return kj::NEVER_DONE; }
   kj::Promise<void> discard(std::vector<BlockId>, bool) override { return kj::NEVER_DONE; }
@@ -135,7 +139,9 @@ class FakeCluster final : public dfs::Cluster {
   size_t spaceQueries = 0;
   bool hasRoom = false;
   std::map<StorageClass, Space> classes;  // of both, or empty
-  std::string obstacle;
+  std::string obstacle, stripeObstacle;
+  std::set<StripeId> wantedStripes;
+  kj::Maybe<schema::NodeControl::Client> everyStore;
   std::vector<std::pair<StoragePolicy, FileSize>> placed;
 
  private:

@@ -1,6 +1,7 @@
 // The page of the cluster's state. A member that the name server leaves out counts as empty.
 
 #include "common/status/cluster.h"
+#include "common/text/cold_text.h"
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "tools/gateway/page/html.h"
@@ -172,6 +173,11 @@ Html repairsPart(const status::Cluster& all) {
     items += html("<li>Chains of blocks {}: {} of {}.</li>", words, std::to_string(count),
                   std::to_string(chains.total));
   }
+  if (auto& stripes = all.stripes; stripes && stripes->degraded + stripes->unavailable != 0) {
+    items += html("<li>Stripes of cold data that lack fragments: {} of {}.</li>",
+                  std::to_string(stripes->degraded + stripes->unavailable),
+                  std::to_string(stripes->count));
+  }
   for (auto& store : all.stores) items += repairsOf(store);
   if (items.empty()) items = html("<li>Nothing is being repaired or moved.</li>");
   return html(R"(<h2>Repairs</h2><ul id="repairs" class="card">{}</ul>)", items);
@@ -218,6 +224,19 @@ Html storesPart(const std::vector<status::Store>& stores, bool withClasses) {
   return table("Stores", {"Store", "State", "Host", "Holds", "Space"}, rows);
 }
 
+Html coldPart(const std::optional<status::Policies>& policies) {
+  if (!policies || !policies->cold) return {};
+  std::vector<Row> rows;
+  auto add = [&rows](const std::string& name, const ColdProgress& progress) {
+    rows.push_back({name, coldCountsText(progress.counts), progress.obstacle});
+  };
+  for (auto& one : policies->directories) {
+    if (one.cold) add(coldRuleText(one.cold->rule()), one.cold->progress);
+  }
+  if (rows.size() != 1) add("All", policies->cold->progress);
+  return table("Cold data", {"Policy", "Data", "Held up by"}, rows);
+}
+
 Html clientsPart(const std::vector<status::Session>& sessions) {
   std::vector<Row> rows;
   for (auto& client : sessions) {
@@ -245,11 +264,11 @@ std::string status(const Context& context, const std::string& json,
     return error(context, 502,
                  std::string("The health is unknown: ") + kOnlyAFollowerAnswers + ".");
   }
-  return html(R"({}<div id="view" data-live>{}{}{}{}{}{}{}<p class="quiet">DFS {}</p></div>{})",
+  return html(R"({}<div id="view" data-live>{}{}{}{}{}{}{}{}<p class="quiet">DFS {}</p></div>{})",
               pageBegin(context, "Status", Section::STATUS), healthPart(all.health), tiles(all),
-              trafficGraphs(traffic), repairsPart(all), nameServersPart(all.nameservers),
-              storesPart(all.stores, all.classes.size() > 1), clientsPart(all.sessions),
-              all.version, pageEnd())
+              trafficGraphs(traffic), repairsPart(all), coldPart(all.policies),
+              nameServersPart(all.nameservers), storesPart(all.stores, all.classes.size() > 1),
+              clientsPart(all.sessions), all.version, pageEnd())
       .markup();
 }
 

@@ -82,6 +82,22 @@ void hidePaths(Json& sentence) {
   }
 }
 
+Json publicPolicies(Json all, bool withRules) {
+  auto coldOf = [](Json& one) {
+    return only(one["cold"],
+                {"code", "afterSec", "coldBytes", "savedBytes", "waitingBytes", "returningBytes",
+                 "recentBytes", "openBytes", "skippedBytes", "obstacle"});
+  };
+  auto told = only(all, {"count", "misplacedBytes", "underReplicatedBytes", "scanned"});
+  if (!all.contains("cold")) return told;
+  told["cold"] = coldOf(all);
+  for (auto& one : all["directories"]) {  // without their paths
+    if (withRules && one.contains("cold"))
+      told["directories"].push_back(Json{{"cold", coldOf(one)}});
+  }
+  return told;
+}
+
 }  // namespace
 
 std::string jsonHead(const Names& names) {
@@ -190,10 +206,10 @@ std::string jsonError(unsigned status, const std::string& sentence) {
 
 std::string publicStatus(const std::string& adminStatus, bool withClients) {
   auto status =
-      only(parsed(adminStatus), {"schema", "version", "cluster", "ready", "health", "nameservers",
-                                 "group", "stores", "chains", "space", "sessions", "counts",
-                                 "backup", "snapshots", "quotas", "mirrors", "backupJobs",
-                                 "classes", "policies"});
+      only(parsed(adminStatus),
+           {"schema", "version", "cluster",    "ready",    "health",   "nameservers", "group",
+            "stores", "chains",  "space",      "sessions", "counts",   "backup",      "snapshots",
+            "quotas", "mirrors", "backupJobs", "classes",  "policies", "stripes"});
   for (auto& sentence : status["health"]["issues"]) hidePaths(sentence);
   for (auto& sentence : status["health"]["notices"]) hidePaths(sentence);
   for (auto& server : status["nameservers"]) {
@@ -216,9 +232,11 @@ std::string publicStatus(const std::string& adminStatus, bool withClients) {
                        "separate", "full", "required"});
     }
   }
-  if (status.contains("policies")) {
-    status["policies"] =
-        only(status["policies"], {"count", "misplacedBytes", "underReplicatedBytes", "scanned"});
+  if (status.contains("policies"))
+    status["policies"] = publicPolicies(status["policies"], withClients);
+  if (status.contains("stripes")) {
+    status["stripes"] = only(status["stripes"], {"count", "degraded", "unavailable", "lostBlocks",
+                                                 "badFragments", "fragmentBytes"});
   }
   status["snapshots"] = only(status["snapshots"], {"count", "heldBytes", "schedules"});
   status["quotas"] = only(status["quotas"], {"count", "full", "usage"});

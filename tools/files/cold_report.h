@@ -1,0 +1,29 @@
+#pragma once
+// What `dfs policy` says about tolerated failures and cold data.
+//
+// Thread: any; pure.
+
+#include "fuse-client/vfs/policies.h"
+#include "tools/files/report.h"
+
+namespace dfs {
+
+struct Tolerance {
+  uint8_t disks = 0, hosts = 0;  // that may be lost
+
+  explicit Tolerance(const PolicyOutlook& of) : disks(of.diskFailures), hosts(of.hostFailures) {}
+  Tolerance(const PolicyOutlook& replicas, const ColdOutlook& cold);  // of unchanged data
+  bool isBelow(Tolerance other) const { return disks < other.disks || hosts < other.hosts; }
+  std::string text() const;  // "the loss of 2 disks or 1 machine"
+};
+
+// Whole lines; none without a rule or cold data.
+std::string coldOutlookText(const PolicyPlan& plan);
+std::string coldProgressText(const DirectoryPolicy& found);
+
+std::string coldFigures(const DirectoryPolicy& found);  // in a few words; likewise
+
+void addColdOutlook(const PolicyPlan& plan, JsonRecord& record);
+void addColdProgress(const DirectoryPolicy& found, JsonRecord& record);
+
+}  // namespace dfs
