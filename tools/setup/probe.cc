@@ -280,7 +280,7 @@ std::string Probe::orderStore(const std::vector<std::string>& cluster, uint32_t 
 
 View Probe::view(const std::vector<std::string>& cluster) {
   return withLeader(cluster, [&](auto& door) {
-    auto ask = [this](auto call) { return await(answerTo(kj::mv(call))); };
+    auto ask = [this](auto call) { return this->await(answerTo(kj::mv(call))); };
     auto all = fromWire(ask(adminOf(door).viewRequest().send()).getView());
     queryStripes(all, adminOf(door), ask);
     return all;
