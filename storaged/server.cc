@@ -167,7 +167,7 @@ void StorageServer::Impl::warnOfOtherClass() {
 kj::Promise<Repaired> StorageServer::Impl::repair(BlockId block) {
   if (!isFragmentKey(block)) return units->repair(block);
   // The head rebuilds it.
-  if (auto label = cold->fragments.labelAt(block)) cold->client.suspect(label->manifest.block);
+  if (auto label = cold->fragments.markBad(block)) cold->client.suspect(label->manifest.block);
   return Repaired{Errno::AGAIN};
 }
 
@@ -178,8 +178,9 @@ Task<void> StorageServer::Impl::assemble() {
   bad = kj::heap<BadBlocks>(env, keeper, *store, *locks, *this);
   ReplicaParts chain{env, keeper, *store, *locks, *bad, *client};
   replication = kj::heap<Replication>(chain, *units, *peers, pace);
-  cold = kj::heap<ColdData>(chain, *replication, pace,
-                            [this](BlockId block) { return heartbeat->askFate(block); });
+  cold = kj::heap<ColdData>(chain, *replication, pace, [this](std::vector<BlockId> blocks) {
+    return heartbeat->askFates(kj::mv(blocks));
+  });
   co_await bad->load();
   co_await cold->fragments.load();
   scrub = kj::heap<Scrub>(env, *store, *locks, *bad, pace, backups, options.scrubSec);

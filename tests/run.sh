@@ -71,6 +71,7 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of each ki
           "$1" "${kind,}" "$first" "$first" $((first + each > $2 ? $2 - first + 1 : each)) "$program" "$kind"
       done
     done
+    printf '%s simulator, cold seeds\tDFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.Cold*\n' "$1" $((($2 + 3) / 4)) "$program"
   } > "build/$1.tests"
   side_by_side < "build/$1.tests"
 }

@@ -67,7 +67,7 @@ struct StripeReport {
   Positions complete = {};    // the target has all that the position has, or could get back
   Positions degraded = {};    // some block has no good fragment of it within reach
   bool hasManifests = false;  // no further one can be recovered from fragments (Z9)
-  bool isClean = false;       // all members have answered, and none has an outdated seal
+  bool isClean = false;       // no stale target of a complete position has an outdated seal
   bool isEmpty = false;       // it has no cold block, and no member that answered has a fragment
   bool operator==(const StripeReport&) const = default;
 };

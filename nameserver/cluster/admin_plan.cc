@@ -87,9 +87,7 @@ struct AdminPlanner {
     return count;
   }
 
-  size_t dependentStripes() const {
-    return countStripes([this](const StripeCondition& state) { return state.dependsOn(node.id); });
-  }
+  size_t dependentStripes() const { return stripesDependingOn(view, stores, node.id); }
 
   Work stripesToDrain() const {
     auto then = changedStores();
@@ -233,7 +231,7 @@ struct AdminPlanner {
 
   AdminPlan giveUpDisk() {
     auto chains = chainsWaitingFor(view, node.id);
-    if (!stores.at(node.id).gone || chains.empty())
+    if (!stores.at(node.id).gone || (chains.empty() && dependentStripes() == 0))
       return {{Errno::INVAL, "no data waits for the disk of " + node.name}};
     for (auto& chain : chains) chain = withAllThatIsLeft(chain);
     node.incarnation = node.since = 0;  // its next registration is taken as it is

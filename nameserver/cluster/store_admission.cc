@@ -23,6 +23,14 @@ void refuse(PendingRegistration& pending, Errno err, std::string why) {
   pending.done->fulfill({err, kj::mv(why)});
 }
 
+std::string waitingForDisk(const StepContext& c, NodeId node) {
+  // C11. Empty: nothing.
+  if (auto chains = chainsWaitingFor(c.view, node).size())
+    return std::to_string(chains) + " chains";
+  auto stripes = stripesDependingOn(c.view, c.registry.summaries(c.view), node);
+  return stripes == 0 ? "" : std::to_string(stripes) + " stripes";
+}
+
 bool outranks(const PendingRegistration& a, const PendingRegistration& b) {
   return !a.refused && a.node.uuid == b.node.uuid &&
          std::pair(a.node.incarnation, a.number) > std::pair(b.node.incarnation, b.number);
@@ -161,11 +169,10 @@ Task<void> StoreAdmission::finishBatch() {
       continue;
     }
     auto known = byUuid(c_.view, pending.node.uuid);
-    if (pending.olderDisk && !chainsWaitingFor(c_.view, known->id).empty()) {
+    if (auto waiting = pending.olderDisk ? waitingForDisk(c_, known->id) : ""; !waiting.empty()) {
       refuse(pending, Errno::REFUSED,
              "the disk of " + known->name + " is older than the one that served last, and " +
-                 std::to_string(chainsWaitingFor(c_.view, known->id).size()) +
-                 " chains wait for what that one has; `dfs status` says what to do");
+                 waiting + " wait for what that one has; `dfs status` says what to do");
       queue_.pop_front();
       continue;
     }

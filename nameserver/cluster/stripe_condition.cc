@@ -32,6 +32,16 @@ bool hasStripes(const View& view) {
   return std::ranges::any_of(view.chains, [](auto& one) { return !one.second.stripes.empty(); });
 }
 
+size_t stripesDependingOn(const View& view, const StoreSummaries& stores, NodeId node) {
+  size_t count = 0;
+  for (auto& [id, chain] : view.chains) {
+    if (!isInStripes(chain, node)) continue;
+    for (auto& stripe : chain.stripes)
+      count += StripeCondition(chain, stripe, stores).dependsOn(node);
+  }
+  return count;
+}
+
 StripeCondition::StripeCondition(const ChainInfo& chain, const Stripe& stripe,
                                  const StoreSummaries& stores)
     : code(stripe.code) {

@@ -10,6 +10,7 @@ namespace dfs {
 const StripeReport* findReport(const StripeReports* reports, StripeId id);  // either may be null
 bool isInStripes(const ChainInfo& chain, NodeId node);
 bool hasStripes(const View& view);
+size_t stripesDependingOn(const View& view, const StoreSummaries& stores, NodeId node);
 
 struct StripeCondition {
   struct Member : StripeMember {

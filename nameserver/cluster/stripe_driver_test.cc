@@ -80,11 +80,13 @@ TEST(StripeDriver, OnlyACurrentReportChangesMarks) {
   t.encode();
   auto epoch = t.chain().epoch;
   t.report({.blockers = {t.other()}});
-  t.report({.blockers = {t.other()}, .isChecked = true, .isClean = true});
-  t.report({.epoch = epoch + 1, .isChecked = true, .isClean = true});
+  t.report({.blockers = {t.other()}, .isChecked = true, .complete = ~Positions(), .isClean = true});
+  t.report({.epoch = epoch + 1, .isChecked = true, .complete = ~Positions(), .isClean = true});
   EXPECT_EQ(t.chain().epoch, epoch + 2);
   EXPECT_EQ(t.stale(), 1u);
   t.report({.isChecked = true, .isClean = true});
+  EXPECT_EQ(t.stale(), 1u);  // it has not answered
+  t.report({.isChecked = true, .complete = ~Positions(), .isClean = true});
   EXPECT_EQ(t.stale(), 0u);
   t.daemons[t.other().value].running = false;
   t.run(4000);

@@ -1,6 +1,5 @@
 #include "nameserver/cluster/stripe_layout.h"
 
-#include "common/cluster/versions.h"
 #include "common/text/size_text.h"
 
 namespace dfs {
@@ -74,8 +73,6 @@ StripeLayout::StripeLayout(const View& view, const Spread& spread, ErasureCode c
 
 std::string stripeObstacle(const View& view, const Spread& spread, const StoreSummaries& stores,
                            const std::set<ErasureCode>& inUse, ErasureCode code) {
-  if (!supports(view.format, Feature::COLD_DATA))
-    return "cold data needs a newer metadata format: run `dfs upgrade finalize` first";
   if (!inUse.contains(code) && inUse.size() >= kCodesInUseMax) {
     return "the cluster has cold data in " + std::to_string(kCodesInUseMax) +
            " codes, which is the limit: use one of them";

@@ -1,5 +1,6 @@
 #include "nameserver/cluster/stripe_planner.h"
 
+#include "common/cluster/versions.h"
 #include "nameserver/cluster/stripe_rules.h"
 #include "nameserver/cluster/stripe_stores.h"
 #include "nameserver/meta/stripe_limits.h"
@@ -160,6 +161,7 @@ class StripePlanner {
     if (isNew) {
       work_ += view_.nodes.size();
       known->second =
+          supports(view_.format, Feature::COLD_DATA) &&
           stripeObstacle(view_, stores_.spread(), summaries_, plan_.survey.codes, code).empty();
     }
     return known->second &&

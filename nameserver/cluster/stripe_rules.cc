@@ -35,7 +35,9 @@ ReportEffect followReport(Stripe& stripe, const StripeCondition& state) {
   if (report.hasManifests) effect.recoversManifests = std::exchange(stripe.manifestsLostAt, 0) != 0;
   if (stripe.manifestsLostAt != 0) return effect;
   if (report.isClean && report.blockers.empty()) {
-    for (auto& m : stripe.members) m.isStale = false;
+    for (auto& m : stripe.members) {
+      if (stripe.isTarget(m) && report.complete[m.position]) m.isStale = false;
+    }
   }
   dropSources(stripe, state);
   return effect;

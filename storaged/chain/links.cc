@@ -47,11 +47,17 @@ bool Links::isCongested() const {
 void Links::chooseLinks() {
   auto before = std::exchange(links_, {});
   auto& view = keeper_.view();
-  for (auto& [id, chain] : view.chains) {
-    if (chain.stateOf(keeper_.self()) == nullptr) continue;
-    for (auto& member : chain.members) {
+  auto add = [&](const auto& members) {
+    for (auto& member : members) {
       auto* node = view.node(member.node);
       if (node != nullptr && node->online) links_[member.node].incarnation = node->incarnation;
+    }
+  };
+  for (auto& [id, chain] : view.chains) {
+    if (chain.stateOf(keeper_.self()) == nullptr) continue;
+    add(chain.members);
+    for (auto& stripe : chain.stripes) {
+      if (keeper_.isHead(id)) add(stripe.members);
     }
   }
   links_.erase(keeper_.self());

@@ -19,20 +19,20 @@ Task<bool> BlockConverter::isSuitable(BlockId block) {
   auto& store = parts_.store;
   co_await store.prefetch(block);
   auto sharers = co_await store.sharers(block);
-  auto units = unitsUpTo(store.find(block).orDefault(StoredBlock()).length);
+  auto stored = store.find(block).orDefault(StoredBlock());
+  if (obstructed_.contains(block) && obstructed_[block] == stored.at.epoch) co_return false;
+  auto units = unitsUpTo(stored.length);
   auto written = store.allocated(block) & ~store.preallocated(block);
   co_return sharers.empty() && 2 * written.count() >= units&& units != 0 &&
       store.lost(block).none() && !parts_.bad.all().contains(block);
 }
 
-std::vector<NodeId> BlockConverter::targetsFor(const Seen& seen, ErasureCode code) {
+std::vector<NodeId> BlockConverter::targetsOf(StripeId id) {
   auto& keeper = parts_.keeper;
-  auto id = seen.block.chain();
-  const auto* stripe = keeper.stripe({id, code});
-  if (keeper.epochOf(id) != seen.epoch || stripe == nullptr || stripe->isClosed) return {};
-  if (!keeper.isComplete(id)) return {};
+  const auto* stripe = keeper.stripe(id);
+  if (stripe == nullptr || stripe->isClosed || !keeper.isComplete(id.chain)) return {};
   std::vector<NodeId> targets;
-  for (uint8_t position = 0; position < code.width(); ++position) {
+  for (uint8_t position = 0; position < id.code.width(); ++position) {
     if (!keeper.isOnline(targets.emplace_back(stripe->target(position)))) return {};
   }
   return targets;
@@ -44,7 +44,7 @@ Task<Errno> BlockConverter::encode(BlockId block, BlockVersion expected, Erasure
   if (!seen.ok()) co_return seen.err();
   bool suits = co_await isSuitable(block);
   if (seen->stored.at != expected || seen->manifest || !suits) co_return Errno::STALE;
-  auto targets = targetsFor(*seen, code);
+  auto targets = targetsOf({block.chain(), code});  // of another epoch, the sync fails
   if (targets.empty()) co_return Errno::AGAIN;
   auto data = co_await readReplica(*seen);
   auto filled = parts_.store.filled(block);
@@ -65,6 +65,7 @@ Task<Errno> BlockConverter::encode(BlockId block, BlockVersion expected, Erasure
     ++encoded_;
     monitor_.stateOf({block.chain(), code}).noteColdBlocks(1);
   }
+  if (err == Errno::EXIST) obstructed_[block] = expected.epoch;
   lock = nullptr;
   (void)co_await monitor_.reconcile(block);  // seals the fragments, or deletes them
   co_return err;
@@ -131,7 +132,7 @@ Task<Errno> BlockConverter::unseal(const Seen& seen) {
   Signal news;
   kj::Vector<kj::Promise<void>> running;
   for (auto member : parts_.keeper.stripe(id)->members) {
-    if (!state.mustUnseal(member, seen.epoch)) continue;
+    if (!state.mustUnseal(member)) continue;
     sealed[member.position].insert(member.node);
     ++awaited;
     auto note = [&, member](Errno err) {

@@ -14,6 +14,7 @@ class BlockConverter {
   KJ_DISALLOW_COPY(BlockConverter);
 
   Task<bool> isSuitable(BlockId block);  // for encoding (Z3)
+  std::vector<NodeId> targetsOf(StripeId id);  // none unless chain and stripe are complete
   Task<Errno> encode(BlockId block, BlockVersion expected, ErasureCode code);
 
   enum class Losses { ACCEPTED, REFUSED };
@@ -25,7 +26,6 @@ class BlockConverter {
 
  private:
   using Seen = ChainUpdater::Seen;  // by reference: it lives in the caller
-  std::vector<NodeId> targetsFor(const Seen& seen, ErasureCode code);  // all, or none
   Task<Outcome<kj::Array<kj::byte>>> readReplica(const Seen& seen);
   Task<Errno> distribute(const Seen& seen, Manifest manifest, Bytes data,
                          std::vector<NodeId> targets);
@@ -34,6 +34,8 @@ class BlockConverter {
   const ColdParts parts_;
   StripeMonitor& monitor_;
   Admission restoring_;
+  std::map<BlockId, uint64_t> obstructed_;
+  // Blocks of that epoch for which a member keeps a fragment from updates that the chain has lost.
   uint64_t encoded_ = 0, restored_ = 0;
 };
 

@@ -5,7 +5,7 @@
 
 namespace dfs {
 
-Task<Findings> BlockReconciler::run(std::set<NodeId>& silent) {
+Task<Findings> BlockReconciler::run() {
   auto lock = co_await parts_.fragmentLocks.exclusive(block_);
   auto seen = co_await parts_.updater.look(block_);
   const auto* stripe = parts_.keeper.stripe({block_.chain(), code_});
@@ -14,7 +14,7 @@ Task<Findings> BlockReconciler::run(std::set<NodeId>& silent) {
   seen_ = kj::mv(*seen);
   chain_ = *parts_.keeper.view().chain(block_.chain());
   IdRange range{BlockId(block_.value - 1), block_};
-  auto listing = co_await listStripe(parts_.client, *stripe, seen_.epoch, range, silent);
+  auto listing = co_await listStripe(parts_.client, *stripe, seen_.epoch, range, setbacks_);
   holdings_ = listing.of(block_);
   if (!findings().needsWork) co_return findings();
 
@@ -24,8 +24,8 @@ Task<Findings> BlockReconciler::run(std::set<NodeId>& silent) {
   mayLackManifest_ |= hasFailed;
   // While clients wait for manifests, nothing else is done.
   if (!hasFailed && manifestsLostAt(chain_) == 0) {
-    for (auto step : {&BlockReconciler::dropSuperseded, &BlockReconciler::fillTargets,
-                      &BlockReconciler::emptySources}) {
+    for (auto step : {&BlockReconciler::dropSuperseded, &BlockReconciler::unsealLeftovers,
+                      &BlockReconciler::fillTargets, &BlockReconciler::emptySources}) {
       err = co_await (this->*step)();
       hasFailed |= err != Errno::OK;
     }
@@ -39,9 +39,11 @@ Findings BlockReconciler::findings() const {
   auto found = assess(code_, holdings_, manifestId(), seen_.epoch);
   found.mayLackManifests |= mayLackManifest_;
   if (isBeyondRepair_) {
-    // Nothing will bring those positions back, so nobody is to wait for them.
-    found.incomplete &= ~found.degraded;
-    found.degraded.reset();
+    // Nobody is to wait for what nothing will bring back. But a source keeps its good chunks.
+    found.incomplete &= ~std::exchange(found.degraded, {});
+    for (const auto& one : holdings_) {
+      if (!one.isTarget && one.fragment) found.incomplete.set(one.member.position);
+    }
   }
   return found;
 }
@@ -70,11 +72,18 @@ Task<Errno> BlockReconciler::lookAgain() {
   co_return Errno::OK;
 }
 
+Task<Outcome<BlockFate>> BlockReconciler::askFate() {
+  std::vector blocks{block_};
+  auto fates = co_await askFates_(kj::mv(blocks));
+  if (!fates.ok()) co_return fates.err();
+  co_return fates->front();
+}
+
 // --- the steps ---
 
 Task<Errno> BlockReconciler::settleAbsent() {
   if (seen_.stored.at.version != 0) co_return Errno::OK;
-  auto fate = co_await askFate_(block_);
+  auto fate = co_await askFate();
   if (!fate.ok()) co_return fate.err();
   bool wasHere = manifestsLostAt(chain_) == 0 && std::ranges::any_of(holdings_, [this](auto& one) {
                    return one.fragment && one.fragment->isSealedInGenerationOf(seen_.epoch);
@@ -114,15 +123,15 @@ Task<Errno> BlockReconciler::recoverManifest() {
 
 Task<Errno> BlockReconciler::dropSuperseded() {
   // A block that is cold again has been synced on all members since it had an earlier manifest.
-  bool mayDelete = chain_.servingCount() == chain_.members.size() || seen_.manifest;
+  if (chain_.servingCount() != chain_.members.size() && !seen_.manifest) co_return Errno::OK;
   std::vector<Holding*> superseded;
   for (auto& one : holdings_) {
-    if (isSuperseded(one) && (mayDelete || one.fragment->sealedIn != 0)) superseded.push_back(&one);
+    if (isSuperseded(one)) superseded.push_back(&one);
   }
   if (superseded.empty()) co_return Errno::OK;
   auto isPassed = [this](const Holding* one) { return older(one->fragment->tag, seen_.stored.at); };
   auto err = Errno::OK;
-  while (err == Errno::OK && mayDelete && !std::ranges::all_of(superseded, isPassed)) {
+  while (err == Errno::OK && !std::ranges::all_of(superseded, isPassed)) {
     err = co_await parts_.updater.raiseVersion(seen_);
     if (err == Errno::OK || err == Errno::STALE) err = co_await lookAgain();
     if (seen_.stored.at.version == 0) err = Errno::STALE;  // freed meanwhile
@@ -130,8 +139,18 @@ Task<Errno> BlockReconciler::dropSuperseded() {
   if (err == Errno::OK) err = co_await parts_.updater.sync(seen_);
   if (err != Errno::OK) co_return err;
   kj::Vector<kj::Promise<Errno>> calls;
-  for (auto* one : superseded) calls.add(mayDelete ? remove(*one) : seal(*one, false));
+  for (auto* one : superseded) calls.add(remove(*one));
   co_return co_await firstFailure(kj::mv(calls));
+}
+
+Task<Errno> BlockReconciler::unsealLeftovers() {
+  // Only then can a member's other seals count again.
+  kj::Vector<kj::Promise<Errno>> calls;
+  for (auto& one : holdings_) {
+    if (!one.member.isStale || !one.fragment || one.fragment->sealedIn == 0) continue;
+    if (one.fragment->ref.manifest != manifestId()) calls.add(seal(one, false));
+  }
+  return firstFailure(kj::mv(calls));
 }
 
 Task<Errno> BlockReconciler::fillTargets() {
@@ -141,7 +160,7 @@ Task<Errno> BlockReconciler::fillTargets() {
   if (err != Errno::OK) co_return err;
   for (auto& one : holdings_) {
     auto& target = targetOf(one);
-    if (one.hasGood(*id) && target.hasAnswered && !target.hasGood(*id))
+    if (one.hasGood(*id) && target.wants(*id))
       (void)co_await copy(one, target, true);  // or else it is rebuilt
   }
   kj::Vector<kj::Promise<Errno>> calls;
@@ -149,8 +168,7 @@ Task<Errno> BlockReconciler::fillTargets() {
     if (one.isTarget && one.has(*id) && !one.fragment->isSealedInGenerationOf(seen_.epoch))
       calls.add(seal(one, true));
   }
-  auto found = findings();
-  if (found.needsCopy || found.degraded.count() > code_.parity) calls.add(rebuild());
+  if (findings().needsReading) calls.add(rebuild());
   co_return co_await firstFailure(kj::mv(calls));
 }
 
@@ -159,7 +177,7 @@ Task<Errno> BlockReconciler::rebuild() {
   auto bytes = co_await parts_.reader.readUpTo(manifest, manifest.length);
   if (!bytes.ok()) co_return bytes.err();
   if (bytes->lost.any()) {
-    auto fate = co_await askFate_(block_);
+    auto fate = co_await askFate();
     if (!fate.ok()) co_return fate.err();
     isBeyondRepair_ = true;
     if (*fate == BlockFate::NAMED) lost_ = bytes->lost;
@@ -170,8 +188,7 @@ Task<Errno> BlockReconciler::rebuild() {
   KJ_ASSERT(id == manifestId().value(), "a block encodes differently than before", block_);
   kj::Vector<kj::Promise<Errno>> calls;
   for (auto& one : holdings_) {
-    if (one.isTarget && one.hasAnswered && !one.hasGood(id))
-      calls.add(put(one, manifest, fragments[one.member.position], true));
+    if (one.wants(id)) calls.add(put(one, manifest, fragments[one.member.position], true));
   }
   co_return co_await firstFailure(kj::mv(calls));
 }
@@ -212,6 +229,9 @@ Task<Errno> BlockReconciler::copy(Holding& from, Holding& to, bool sealed) {
 Task<Errno> BlockReconciler::put(Holding& to, Manifest manifest, Bytes data, bool sealed) {
   FragmentLabel label{manifest, to.member.position, sealed ? seen_.epoch : 0};
   auto err = co_await parts_.client.put(address(to), label, data);
+  to.isFull = err == Errno::NO_SPACE;
+  if (to.isFull) setbacks_.full.insert(to.member.node);
+  if (err == Errno::AGAIN) setbacks_.silent.insert(to.member.node);
   if (err == Errno::OK)
     to.fragment = {FragmentRef::of(manifest, label.position), manifest.tag, label.sealedIn};
   co_return err;

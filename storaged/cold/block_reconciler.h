@@ -11,22 +11,27 @@
 namespace dfs {
 
 using BlockFate = schema::Registry::Fate;
-using AskFate = kj::Function<kj::Promise<Outcome<BlockFate>>(BlockId)>;  // the leader; never throws
+using BlockFates = std::vector<BlockFate>;
+using AskFates = kj::Function<kj::Promise<Outcome<BlockFates>>(std::vector<BlockId>)>;
+// The leader, about each of them. It never throws.
 
 class BlockReconciler {
  public:
-  BlockReconciler(const ColdParts& parts, AskFate& askFate, BlockId block, ErasureCode code)
-      : parts_(parts), askFate_(askFate), block_(block), code_(code) {}
+  BlockReconciler(const ColdParts& parts, AskFates& askFates, Setbacks& setbacks, BlockId block,
+                  ErasureCode code)
+      : parts_(parts), askFates_(askFates), setbacks_(setbacks), block_(block), code_(code) {}
   KJ_DISALLOW_COPY(BlockReconciler);
 
-  Task<Findings> run(std::set<NodeId>& silent);  // as in listStripe()
+  Task<Findings> run();
   const UnitSet& lost() const { return lost_; }  // units that it has found undecodable
 
  private:
   Task<Errno> lookAgain();
+  Task<Outcome<BlockFate>> askFate();
   Task<Errno> settleAbsent();
   Task<Errno> recoverManifest();
   Task<Errno> dropSuperseded();
+  Task<Errno> unsealLeftovers();
   Task<Errno> fillTargets();
   Task<Errno> rebuild();
   Task<Errno> emptySources();
@@ -44,7 +49,8 @@ class BlockReconciler {
   FragmentClient::To address(const Holding& one) const { return {one.member.node, seen_.epoch}; }
 
   const ColdParts parts_;
-  AskFate& askFate_;
+  AskFates& askFates_;
+  Setbacks& setbacks_;
   const BlockId block_;
   const ErasureCode code_;
   ChainUpdater::Seen seen_;

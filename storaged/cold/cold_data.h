@@ -9,16 +9,16 @@
 namespace dfs {
 
 struct ColdData {
-  ColdData(const ReplicaParts& chain, Replication& replication, RepairPace& pace, AskFate askFate)
+  ColdData(const ReplicaParts& chain, Replication& replication, RepairPace& pace, AskFates askFates)
       : fragments(chain.env.clock, chain.store, chain.locks, chain.bad),
         order(chain.keeper),
         fragmentLocks(chain.store),
         client(chain.env, chain.keeper, fragments),
-        reader(chain.env.clock, chain.keeper, client),
+        reader(chain.keeper, client),
         updater(chain, replication, client),
         parts{chain.env,     chain.keeper, chain.store, chain.bad, pace,
               fragmentLocks, client,       reader,      updater},
-        monitor(parts, kj::mv(askFate)),
+        monitor(parts, kj::mv(askFates)),
         converter(parts, monitor),
         queue(parts, converter) {}
 

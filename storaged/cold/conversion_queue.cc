@@ -7,25 +7,35 @@ constexpr size_t kConvertedAtOnce = 2;
 
 }  // namespace
 
-Task<std::vector<BlockId>> ConversionQueue::replace(IdRange range, Conversions wanted) {
-  std::vector<BlockId> unsuitable;
-  for (const auto& entry : wanted) {
-    if (!entry.second.code) continue;
-    bool suits = co_await converter_.isSuitable(entry.first);
-    if (!suits) unsuitable.push_back(entry.first);
-  }
-  for (auto block : unsuitable) wanted.erase(block);
+Task<ConversionQueue::Answer> ConversionQueue::replace(IdRange range, Conversions wanted) {
   auto chain = range.upTo.chain();
-  auto& queue = queued_[chain];
-  queue.erase(queue.upper_bound(range.above), queue.upper_bound(range.upTo));
-  if (queue.empty()) queued_.erase(chain);
-  for (auto [block, conversion] : wanted) add(block, conversion);
-  co_return unsuitable;
+  for (auto at = queued_.lower_bound({chain}); at != queued_.end() && at->first.chain == chain;) {
+    auto& queue = at->second;
+    queue.erase(queue.upper_bound(range.above), queue.upper_bound(range.upTo));
+    at = queue.empty() ? queued_.erase(at) : std::next(at);
+  }
+  Answer answer;
+  for (const auto& entry : wanted) {
+    bool suits = co_await converter_.isSuitable(entry.first);
+    if (!suits && entry.second.code) {
+      answer.unsuitable.push_back(entry.first);
+      continue;
+    }
+    auto failure = failures_[laneOf(entry.first, entry.second)];
+    if (failure != Errno::OK) answer.lastFailure = failure;
+    add(entry.first, entry.second);
+  }
+  co_return answer;
+}
+
+ConversionQueue::Lane ConversionQueue::laneOf(BlockId block, const Conversion& conversion) {
+  return {block.chain(), manifestOf(parts_.store, block).value_or(Manifest()).code,
+          conversion.code};
 }
 
 void ConversionQueue::add(BlockId block, Conversion conversion) {
-  auto& queue = queued_[block.chain()];
-  if (queue.size() < kPerChainMax) queue[block] = conversion;
+  auto& queue = queued_[laneOf(block, conversion)];
+  if (queue.size() < kPerLaneMax) queue[block] = conversion;
   if (workers_ < kConvertedAtOnce) tasks_.add(work());
 }
 
@@ -37,14 +47,14 @@ Task<void> ConversionQueue::work() {
     if (queued_.empty()) co_return;
     auto next = queued_.upper_bound(last_);
     if (next == queued_.end()) next = queued_.begin();
-    auto chain = last_ = next->first;
+    auto lane = last_ = next->first;
     auto taken = next->second.extract(next->second.begin());
     if (next->second.empty()) queued_.erase(next);
     auto err = co_await convert(taken.key(), taken.mapped());
     // Any other failure concerns only this block.
     bool isStuck = err == Errno::NO_SPACE || err == Errno::AGAIN || err == Errno::WRONG_EPOCH;
-    if (isStuck) queued_.erase(chain);
-    failures_[chain] = isStuck && err != Errno::WRONG_EPOCH ? err : Errno::OK;
+    if (isStuck) queued_.erase(lane);
+    failures_[lane] = isStuck && err != Errno::WRONG_EPOCH ? err : Errno::OK;
   }
 }
 
@@ -57,6 +67,10 @@ Task<Errno> ConversionQueue::convert(BlockId block, Conversion conversion) {
   auto seen = co_await parts_.updater.look(block);
   if (!seen.ok()) co_return seen.err();
   if (!parts_.keeper.isComplete(block.chain())) co_return Errno::AGAIN;
+  if (StripeId id{block.chain(), conversion.code}; id.code && converter_.targetsOf(id).empty()) {
+    const auto* stripe = parts_.keeper.stripe(id);
+    co_return stripe == nullptr || stripe->isClosed ? Errno::WRONG_EPOCH : Errno::AGAIN;
+  }
   if (seen->manifest && seen->manifest->code != conversion.code) {
     if (!hasRoomForReplicas()) co_return Errno::NO_SPACE;
     auto err = co_await converter_.restore(block, conversion.expected, kBlockBytes,

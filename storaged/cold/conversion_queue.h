@@ -10,7 +10,7 @@ namespace dfs {
 
 class ConversionQueue {
  public:
-  static constexpr size_t kPerChainMax = 1024;
+  static constexpr size_t kPerLaneMax = 1024;
 
   ConversionQueue(const ColdParts& parts, BlockConverter& converter)
       : parts_(parts), converter_(converter) {}
@@ -21,21 +21,31 @@ class ConversionQueue {
     ErasureCode code;  // none: to replicas
   };
   using Conversions = std::map<BlockId, Conversion>;
-  Task<std::vector<BlockId>> replace(IdRange range, Conversions wanted);
-  // As NodeControl.convert; returns the unsuitable ones. REQUIRES: they are in the range, of one chain.
-  void add(BlockId block, Conversion conversion);  // unless its chain has too many
-  Errno lastFailure(ChainId chain) { return failures_[chain]; }
+  struct Answer {
+    std::vector<BlockId> unsuitable;
+    Errno lastFailure = Errno::OK;
+  };
+  Task<Answer> replace(IdRange range, Conversions wanted);
+  // As NodeControl.convert. REQUIRES: they are in the range, of one chain.
+  void add(BlockId block, Conversion conversion);  // unless its lane is full
 
  private:
+  struct Lane {
+    // Conversions that the same obstacle would stop. One that is stuck holds up no other.
+    ChainId chain;
+    ErasureCode from = {}, to = {};
+    auto operator<=>(const Lane&) const = default;  // NOLINT(modernize-use-nullptr)
+  };
+  Lane laneOf(BlockId block, const Conversion& conversion);
   Task<void> work();
   Task<Errno> convert(BlockId block, Conversion conversion);
   bool hasRoomForReplicas();
 
   const ColdParts parts_;
   BlockConverter& converter_;
-  std::map<ChainId, Conversions> queued_;  // none is empty
-  std::map<ChainId, Errno> failures_;
-  ChainId last_;
+  std::map<Lane, Conversions> queued_;  // none is empty
+  std::map<Lane, Errno> failures_;
+  Lane last_;
   size_t workers_ = 0;
   BackgroundTasks tasks_{"the conversion of a block was interrupted"};
 };

@@ -8,6 +8,7 @@ namespace dfs {
 namespace {
 
 using Rpc = schema::Fragments;
+constexpr uint64_t kQuietPeriodsMax = 6, kLateForMs = 3'000;
 
 template <typename Results> kj::Promise<Errno> errorIn(Task<capnp::Response<Results>> sent) {
   kj::Promise<capnp::Response<Results>> answered = kj::mv(sent);
@@ -46,21 +47,34 @@ Task<Errno> firstFailure(kj::Vector<kj::Promise<Errno>> calls) {
 
 Task<void> FragmentClient::untilOffline(NodeId node) {
   while (keeper_.isOnline(node)) co_await keeper_.changed();
-  kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a store has gone offline", node));
+}
+
+Task<void> FragmentClient::untilQuiet(NodeId node, uint64_t ms) {
+  auto& heard = heard_[node];
+  auto nowMs = env_.clock.bootMs(), lastMs = nowMs + kQuietPeriodsMax * ms;
+  for (auto dueMs = nowMs + ms; nowMs < dueMs; dueMs = std::min(heard.lastMs + ms, lastMs)) {
+    co_await env_.clock.timer().afterDelay((dueMs - nowMs) * kj::MILLISECONDS);
+    nowMs = env_.clock.bootMs();
+  }
+  heard.lateUntilMs = nowMs + kLateForMs;
 }
 
 template <typename Result, typename Send>
 kj::Promise<Result> FragmentClient::call(NodeId node, Send send) {
   if (!keeper_.isOnline(node)) return Result(Errno::AGAIN);
   auto service = node == keeper_.self() ? kj::Promise<Service>(own_) : peers_.fragments(node);
-  kj::Promise<Result> answer = service.then(kj::mv(send));
-  auto gone = kj::Promise<void>(untilOffline(node)).then([]() { return Result(Errno::AGAIN); });
-  return withTimeout(env_, kForwardTryMs, answer.exclusiveJoin(kj::mv(gone)))
-      .catch_([this, node](kj::Exception&& e) {
-        if (!mayRetry(e)) KJ_LOG(WARNING, "a store failed to answer about fragments", node, e);
-        peers_.silent(node);
-        return Result(Errno::AGAIN);
-      });
+  auto answer = service.then(kj::mv(send)).then([this, node](Result result) {
+    heard_[node] = {env_.clock.bootMs()};
+    return result;
+  });
+  auto gone = kj::Promise<void>(untilOffline(node)).exclusiveJoin(untilQuiet(node, kForwardTryMs));
+  auto failed =
+      gone.then([]() -> kj::Promise<Result> { return KJ_EXCEPTION(DISCONNECTED, "no answer"); });
+  return answer.exclusiveJoin(kj::mv(failed)).catch_([this, node](kj::Exception&& e) {
+    if (!mayRetry(e)) KJ_LOG(WARNING, "a store failed to answer about fragments", node, e);
+    peers_.silent(node);
+    return Result(Errno::AGAIN);
+  });
 }
 
 template <typename Results, typename Make>
@@ -116,12 +130,11 @@ kj::Promise<Outcome<FragmentPage>> FragmentClient::list(To to, FragmentRef above
 
 kj::Promise<Errno> FragmentClient::put(To to, FragmentLabel label, Bytes data) {
   return call<Errno>(to.node, [this, to, label = kj::mv(label), data](Service service) {
-    return kj::Promise<Errno>(upload(kj::mv(service), to.epoch, label, data));
+    return kj::Promise<Errno>(upload(kj::mv(service), to, label, data));
   });
 }
 
-Task<Errno> FragmentClient::upload(Service service, uint64_t epoch, FragmentLabel label,
-                                   Bytes data) {
+Task<Errno> FragmentClient::upload(Service service, To to, FragmentLabel label, Bytes data) {
   auto opened = co_await service.uploadRequest().send();
   auto target = opened.getUpload();
   for (size_t at = 0; at < data.size(); at += kWriteBytesMax) {
@@ -129,8 +142,9 @@ Task<Errno> FragmentClient::upload(Service service, uint64_t epoch, FragmentLabe
     shareData<Rpc::Upload::AppendParams::Builder>(
         request, data.slice(at, std::min(at + kWriteBytesMax, data.size())));
     co_await request.send();
+    heard_[to.node] = {env_.clock.bootMs()};
   }
-  auto finished = inOrder<Rpc::Upload::FinishResults>(epoch, [&target, &label]() {
+  auto finished = inOrder<Rpc::Upload::FinishResults>(to.epoch, [&target, &label]() {
     auto request = target.finishRequest();
     request.setManifest(labelToWire(label.manifest.encode()));
     request.setPosition(label.position);

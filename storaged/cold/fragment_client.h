@@ -32,20 +32,29 @@ class FragmentClient {
   kj::Promise<Errno> syncChain(To to, ChainId chain);
   void suspect(BlockId block);  // to its head, in the background
 
+  Task<void> untilQuiet(NodeId node, uint64_t ms);
+  // Until it has answered no call for that long; a full link is no fault. At most six times as long.
+  bool wasLate(NodeId node) { return env_.clock.bootMs() < heard_[node].lateUntilMs; }
+  // It was found quiet a moment ago, and has not answered since.
+
  private:
   using Service = schema::Fragments::Client;
   template <typename Result, typename Send> kj::Promise<Result> call(NodeId node, Send send);
   template <typename Results, typename Make>
   Task<capnp::Response<Results>> inOrder(uint64_t epoch, Make makeRequest);
-  Task<Errno> upload(Service service, uint64_t epoch, FragmentLabel label, Bytes data);
+  Task<Errno> upload(Service service, To to, FragmentLabel label, Bytes data);
   Task<void> untilOffline(NodeId node);
 
+  struct Heard {
+    uint64_t lastMs = 0, lateUntilMs = 0;
+  };
   Env& env_;
   ViewKeeper& keeper_;
   FragmentStore& local_;
   Peers peers_;
   Service own_ = nullptr;
   uint64_t sequence_ = 0;
+  std::map<NodeId, Heard> heard_;
   BackgroundTasks tasks_{"a bad fragment was not reported"};
 };
 

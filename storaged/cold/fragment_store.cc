@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "storaged/chain/strays.h"
+#include "storaged/replica/replica_client.h"
 
 namespace dfs {
 namespace {
@@ -44,6 +45,12 @@ std::optional<FragmentLabel> FragmentStore::labelAt(BlockId key) {
   return FragmentLabel::decode(store_.find(key).orDefault(StoredBlock()).label);
 }
 
+std::optional<FragmentLabel> FragmentStore::markBad(BlockId key) {
+  auto label = labelAt(key);
+  if (label && !bad_.all().contains(key)) marked_.insert(key);
+  return label;
+}
+
 std::optional<FragmentLabel> FragmentStore::find(const FragmentRef& ref) {
   auto label = labelAt(keyOf(ref));
   if (label && FragmentRef::of(label->manifest, label->position) != ref) label.reset();
@@ -81,7 +88,8 @@ Task<FragmentPage> FragmentStore::listKeys(IdRange keys) {
   for (const auto& [key, listed] : stored.blocks) {
     auto label = FragmentLabel::decode(listed.state.label).value();
     page.fragments.push_back({FragmentRef::of(label.manifest, label.position), label.manifest.tag,
-                              label.sealedIn, bad_.stillBad(key) != nullptr, key});
+                              label.sealedIn,
+                              bad_.stillBad(key) != nullptr || marked_.contains(key), key});
   }
   co_return kj::mv(page);
 }
@@ -109,7 +117,8 @@ Task<Errno> FragmentStore::put(FragmentLabel label, Bytes data) {
   if (!addPosition(ref.place())) co_return Errno::NO_SPACE;
   auto key = keyOf(ref);
   auto lock = co_await locks_.exclusive(key);
-  if (store_.find(key) != nullptr && !find(ref)) co_return Errno::EXIST;
+  if (auto other = labelAt(key); other && !find(ref))
+    co_return older(manifest.tag, other->manifest.tag) ? Errno::EXIST : Errno::BUSY;
 
   // A new encoding, which comes unsealed, is about to free more than it takes.
   bool freesSpace = label.sealedIn == 0 && manifest.code.data > 1;
@@ -119,7 +128,7 @@ Task<Errno> FragmentStore::put(FragmentLabel label, Bytes data) {
   auto err = opened.err();
   if (err == Errno::OK) err = co_await (*opened)->write(0, data, sums);
   if (err == Errno::OK) err = co_await (*opened)->finish(manifest.tag, true, data.size(), {});
-  if (err == Errno::OK && bad_.all().contains(key)) bad_.repaired(key);
+  if (err == Errno::OK && (marked_.erase(key) != 0 || bad_.all().contains(key))) bad_.repaired(key);
   co_return err;
 }
 
@@ -139,6 +148,7 @@ Task<Errno> FragmentStore::remove(FragmentRef ref) {
   auto key = keyOf(ref);
   auto lock = co_await locks_.exclusive(key);
   if (!find(ref)) co_return Errno::OK;
+  marked_.erase(key);
   co_return co_await store_.erase(key);
 }
 
@@ -148,6 +158,7 @@ Task<Errno> FragmentStore::removeAllOf(BlockId freed) {
        at != numbers_.end() && at->first.stripe.chain == freed.chain() && err == Errno::OK; ++at) {
     BlockId key(at->second, freed.sequence());
     auto lock = co_await locks_.exclusive(key);
+    marked_.erase(key);
     err = co_await store_.erase(key);
   }
   co_return err;

@@ -5,7 +5,7 @@
 // fragment's key is that with its block's sequence. A start learns the numbers from the labels.
 //
 // Thread: the loop's. Owner: ColdData. Changes are durable with the store's next sync.
-// Errors: as in schema::Fragments.
+// Errors: as in schema::Fragments; BUSY instead of EXIST, unless the other fragment has a later tag.
 
 #include "storaged/chain/bad_blocks.h"
 #include "storaged/chain/block_page.h"
@@ -25,7 +25,7 @@ class FragmentStore {
   Task<Outcome<Manifest>> manifest(FragmentRef ref);
   Task<FragmentPage> list(FragmentRef above, BlockId upTo);  // of that position
   Task<FragmentPage> listKeys(IdRange keys);
-  std::optional<FragmentLabel> labelAt(BlockId key);
+  std::optional<FragmentLabel> markBad(BlockId key);  // until it is replaced or removed
   FragmentBytes held();
 
   Task<Errno> put(FragmentLabel label, Bytes data);  // which outlives the call
@@ -36,6 +36,7 @@ class FragmentStore {
  private:
   BlockId keyOf(const FragmentRef& ref) const;  // 0: it has never had that position
   bool addPosition(StripePosition place);       // false: no number is left
+  std::optional<FragmentLabel> labelAt(BlockId key);
   std::optional<FragmentLabel> find(const FragmentRef& ref);
 
   Clock& clock_;
@@ -44,6 +45,7 @@ class FragmentStore {
   BadBlocks& bad_;
   std::map<StripePosition, ChainId> numbers_;
   std::set<ChainId> taken_;  // their values
+  std::set<BlockId> marked_;  // BadBlocks lists only so many
 };
 
 }  // namespace dfs

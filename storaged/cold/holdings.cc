@@ -10,7 +10,7 @@ void Findings::add(const Findings& other) {
   mayHaveOldSeals |= other.mayHaveOldSeals;
   mayLackManifests |= other.mayLackManifests;
   needsWork |= other.needsWork;
-  needsCopy |= other.needsCopy;
+  needsReading |= other.needsReading;
   hasFailed |= other.hasFailed;
 }
 
@@ -25,45 +25,50 @@ Positions silentPositions(const Holdings& holdings) {
 Findings assess(ErasureCode code, const Holdings& holdings, std::optional<uint64_t> manifest,
                 uint64_t epoch) {
   auto silent = silentPositions(holdings);
-  Findings found{.isInUse = manifest.has_value(),
-                 .mayHaveOldSeals = silent.any(),
-                 .mayLackManifests = silent.count() >= code.data};
-  Positions all((1U << code.width()) - 1), good, complete;
+  Findings found{.isInUse = manifest.has_value(), .mayLackManifests = silent.count() >= code.data};
+  Positions all((1U << code.width()) - 1), present, good, complete, wanted, withSource;
   for (const auto& one : holdings) {
-    bool isGood = manifest && one.hasGood(*manifest);
-    if (isGood) good.set(one.member.position);
-    if (one.fragment && one.fragment->ref.manifest != manifest) {
+    auto position = one.member.position;
+    bool isCurrent = manifest && one.has(*manifest);
+    if (one.fragment && !isCurrent) {
       found.isInUse = found.hasLeftovers = found.needsWork = true;
-      found.mayHaveOldSeals |= one.member.isStale && one.fragment->sealedIn != 0;
+      found.mayHaveOldSeals |= one.isTarget && one.member.isStale && one.fragment->sealedIn != 0;
     }
-    found.needsWork |= one.fragment && !one.isTarget;
+    if (isCurrent) present.set(position);
+    if (isCurrent && !one.fragment->isBad) good.set(position);
+    if (isCurrent && !one.isTarget) withSource.set(position);
     if (!one.isTarget || !one.hasAnswered) continue;
-    bool isComplete = !manifest || (isGood && one.fragment->isSealedInGenerationOf(epoch));
-    complete[one.member.position] = isComplete;
-    found.needsWork |= !isComplete;
-    found.needsCopy |= manifest && !isGood;
+    bool isSealed = isCurrent && one.fragment->isSealedInGenerationOf(epoch);
+    complete[position] = !manifest || (isSealed && !one.fragment->isBad);
+    wanted[position] = manifest && one.wants(*manifest);
+    found.needsWork |= isCurrent && !isSealed;
   }
   found.incomplete = all & ~complete;
-  if (manifest) found.degraded = all & ~good;
-  found.needsWork |= manifest && (good | silent).count() < code.data;  // it may be lost
+  if (!manifest) return found;
+  found.degraded = all & ~good;
+  found.needsReading = (wanted & good).any() || (wanted.any() && present.count() >= code.data) ||
+                       (good.count() < code.data && silent.none());
+  found.needsWork |= found.needsReading || (withSource & complete).any();
   return found;
 }
 
 Task<StripeListing> listStripe(FragmentClient& client, Stripe stripe, uint64_t epoch, IdRange range,
-                               std::set<NodeId>& silent) {
+                               Setbacks& setbacks) {
   kj::Vector<kj::Promise<Outcome<FragmentPage>>> calls;
   for (auto member : stripe.members) {
     FragmentRef above{range.above, stripe.code, member.position};
-    calls.add(silent.contains(member.node) ? Outcome<FragmentPage>(Errno::AGAIN)
-                                           : client.list({member.node, epoch}, above, range.upTo));
+    calls.add(setbacks.silent.contains(member.node)
+                  ? Outcome<FragmentPage>(Errno::AGAIN)
+                  : client.list({member.node, epoch}, above, range.upTo));
   }
   auto pages = co_await kj::joinPromises(calls.releaseAsArray());
   StripeListing listing{{}, {}, range.upTo};
   for (size_t i = 0; i < pages.size(); ++i) {
     auto member = stripe.members[i];
-    listing.none.push_back({member, stripe.isTarget(member), pages[i].ok()});
+    listing.none.push_back(
+        {member, stripe.isTarget(member), pages[i].ok(), setbacks.full.contains(member.node)});
     if (!pages[i].ok()) {
-      silent.insert(member.node);
+      setbacks.silent.insert(member.node);
     } else if (!pages[i]->atEnd) {
       listing.upTo = std::min(listing.upTo, pages[i]->fragments.back().ref.block);
     }

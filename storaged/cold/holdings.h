@@ -7,14 +7,23 @@
 
 namespace dfs {
 
+struct Setbacks {
+  // Members that are not tried again for the other blocks of a pass.
+  std::set<NodeId> silent, full;
+};
+
 struct Holding {
   StripeMember member;
   bool isTarget = false;
   bool hasAnswered = false;
+  bool isFull = false;
   std::optional<FragmentState> fragment = {};
 
   bool has(uint64_t manifest) const { return fragment && fragment->ref.manifest == manifest; }
   bool hasGood(uint64_t manifest) const { return has(manifest) && !fragment->isBad; }
+  bool wants(uint64_t manifest) const {
+    return isTarget && hasAnswered && !isFull && !hasGood(manifest);
+  }
 };
 
 using Holdings = std::vector<Holding>;  // one for each member
@@ -24,9 +33,10 @@ struct Findings {
   Positions incomplete = {}, degraded = {};  // as in StripeReport
   bool isInUse = false;                      // there is a cold block or a fragment
   bool hasLeftovers = false;                 // fragments of another manifest than the block's
-  bool mayHaveOldSeals = false;              // that would count if no member were stale
+  bool mayHaveOldSeals = false;              // at a stale target that has answered
   bool mayLackManifests = false;             // that could yet be recovered
-  bool needsWork = false, needsCopy = false;
+  bool needsWork = false;
+  bool needsReading = false;  // for a copy, for a rebuild, or to learn what is lost
   bool hasFailed = false;  // another try may get further, even if no member changes
 
   static Findings unknown() {
@@ -56,7 +66,7 @@ struct StripeListing {
 };
 
 Task<StripeListing> listStripe(FragmentClient& client, Stripe stripe, uint64_t epoch, IdRange range,
-                               std::set<NodeId>& silent);
+                               Setbacks& setbacks);
 // The first part of that range. The silent members are not asked, and those that fail join them.
 // Both references outlive the call.
 

@@ -13,13 +13,13 @@ struct StripeMonitor::Pass {
   StripeId id;
   uint64_t generation;
   IdRange left = idsOf(id.chain);
-  std::set<NodeId> silent = {};
+  Setbacks setbacks = {};
   std::map<BlockId, Findings> work = {};  // of the last page
   uint64_t coldBlocks = 0;
 };
 
-StripeMonitor::StripeMonitor(const ColdParts& parts, AskFate askFate)
-    : parts_(parts), askFate_(kj::mv(askFate)), turns_(kReconciledAtOnce, UINT32_MAX) {
+StripeMonitor::StripeMonitor(const ColdParts& parts, AskFates askFates)
+    : parts_(parts), askFates_(kj::mv(askFates)), turns_(kReconciledAtOnce, UINT32_MAX) {
   parts_.keeper.onInstall([this]() { viewChanged(); });
   tasks_.add(schedule());
 }
@@ -89,9 +89,9 @@ Task<void> StripeMonitor::pass(StripeId id) {
     co_await comparePage(pass);
     auto work = std::exchange(pass.work, {});
     for (const auto& one : work) {
-      if (one.second.needsCopy) co_await parts_.pace.turn();
+      if (one.second.needsReading) co_await parts_.pace.turn();
       if (state.generation() != pass.generation) break;
-      (void)co_await reconcileIn(id, one.first, pass.silent);
+      (void)co_await reconcileIn(id, one.first, pass.setbacks);
     }
     if (state.generation() != pass.generation) co_return;
   }
@@ -111,8 +111,9 @@ Task<void> StripeMonitor::comparePage(Pass& pass) {
   if (!page.atEnd) range.upTo = page.blocks.rbegin()->first;
   auto epoch = parts_.keeper.epochOf(id.chain);
   auto listing =
-      co_await listStripe(parts_.client, *parts_.keeper.stripe(id), epoch, range, pass.silent);
+      co_await listStripe(parts_.client, *parts_.keeper.stripe(id), epoch, range, pass.setbacks);
   pass.left.above = listing.upTo;
+  co_await dropFreed(page, listing);
 
   std::map<BlockId, std::optional<uint64_t>> manifests;
   for (const auto& entry : listing.blocks) manifests.try_emplace(entry.first);
@@ -131,23 +132,46 @@ Task<void> StripeMonitor::comparePage(Pass& pass) {
       settled.add(found);
     }
   }
-  note(id, settled, pass.silent);
+  note(id, settled, pass.setbacks);
 }
 
-void StripeMonitor::note(StripeId id, Findings found, const std::set<NodeId>& silent) {
+Task<void> StripeMonitor::dropFreed(const BlockPage& page, StripeListing& listing) {
+  // A member that was away may have many, which would take long one by one.
+  std::vector<BlockId> absent;
+  for (const auto& entry : listing.blocks) {
+    if (!page.blocks.contains(entry.first) && absent.size() < kBlocksPerReclaimMax)
+      absent.push_back(entry.first);
+  }
+  if (absent.empty()) co_return;
+  auto fates = co_await askFates_(absent);
+  for (size_t member = 0; fates.ok() && member < listing.none.size(); ++member) {
+    std::vector<FragmentRef> refs;
+    for (size_t i = 0; i < absent.size(); ++i) {
+      const auto& fragment = listing.of(absent[i])[member].fragment;
+      if (fragment && fates->at(i) == BlockFate::FREED) refs.push_back(fragment->ref);
+    }
+    if (refs.empty()) continue;
+    auto err = co_await removeFreed(listing.none[member].member.node, refs);
+    if (err != Errno::OK) continue;
+    for (const auto& ref : refs) listing.blocks[ref.block][member].fragment.reset();
+  }
+}
+
+void StripeMonitor::note(StripeId id, Findings found, const Setbacks& setbacks) {
   // The return of a member that is offline causes a pass anyway.
-  for (auto node : silent) found.hasFailed |= parts_.keeper.isOnline(node);
+  for (auto node : setbacks.silent) found.hasFailed |= parts_.keeper.isOnline(node);
+  found.hasFailed |= !setbacks.full.empty();
   stateOf(id).note(found, now());
 }
 
 // --- single blocks ---
 
-Task<Findings> StripeMonitor::reconcileIn(StripeId id, BlockId block, std::set<NodeId>& silent) {
+Task<Findings> StripeMonitor::reconcileIn(StripeId id, BlockId block, Setbacks& setbacks) {
   auto turn = co_await turns_.reserve(1);
   auto& state = stateOf(id);
   auto generation = state.generation();
-  BlockReconciler reconciler(parts_, askFate_, block, id.code);
-  auto tried = co_await attempt(kj::Promise<Findings>(reconciler.run(silent)));
+  BlockReconciler reconciler(parts_, askFates_, setbacks, block, id.code);
+  auto tried = co_await attempt(kj::Promise<Findings>(reconciler.run()));
   KJ_IF_MAYBE(e, tried.failure) KJ_LOG(ERROR, "a cold block cannot be reconciled", block, *e);
   auto found = tried.value.orDefault(Findings::unknown());
   if (state.generation() != generation) {
@@ -155,7 +179,7 @@ Task<Findings> StripeMonitor::reconcileIn(StripeId id, BlockId block, std::set<N
     co_return Findings::unknown();
   }
   if (!found.hasFailed || reconciler.lost().any()) state.noteLost(block, reconciler.lost());
-  note(id, found, silent);
+  note(id, found, setbacks);
   co_return found;
 }
 
@@ -167,11 +191,11 @@ Task<void> StripeMonitor::checkSuspects(StripeId id) {
   auto& entry = stripes_.at(id);
   entry.isChecking = true;
   KJ_DEFER(entry.isChecking = false);
-  std::set<NodeId> silent;
+  Setbacks setbacks;
   for (auto generation = entry.state.generation(); auto block = entry.state.takeSuspect();) {
-    if (generation != entry.state.generation()) silent.clear();
+    if (generation != entry.state.generation()) setbacks = {};
     generation = entry.state.generation();
-    (void)co_await reconcileIn(id, *block, silent);
+    (void)co_await reconcileIn(id, *block, setbacks);
   }
 }
 
@@ -180,8 +204,8 @@ Task<Errno> StripeMonitor::reconcile(BlockId block) {
   auto result = Errno::OK;
   auto ids = activeIn(block.chain());
   for (auto id : ids) {
-    std::set<NodeId> silent;
-    auto found = co_await reconcileIn(id, block, silent);
+    Setbacks setbacks;
+    auto found = co_await reconcileIn(id, block, setbacks);
     if (!found.hasFailed && stateOf(id).lostFrom(block)) co_return Errno::CORRUPT;
     if (found.hasFailed || found.needsWork || found.degraded.any()) result = Errno::AGAIN;
   }
@@ -205,19 +229,20 @@ kj::Promise<void> StripeMonitor::release(const Freed& freed) {
     }
   }
   if (removals.empty()) return kj::READY_NOW;
-  kj::Vector<kj::Promise<void>> calls;
+  kj::Vector<kj::Promise<Errno>> calls;
   for (auto& [to, refs] : removals) calls.add(removeFreed(to.first, kj::mv(refs)));
-  auto all = kj::joinPromises(calls.releaseAsArray()).fork();
+  auto all = kj::joinPromises(calls.releaseAsArray()).ignoreResult().fork();
   tasks_.add(all.addBranch());
   return all.addBranch().exclusiveJoin(
       parts_.env.clock.timer().afterDelay(kReleaseWaitMs * kj::MILLISECONDS));
 }
 
-Task<void> StripeMonitor::removeFreed(NodeId node, std::vector<FragmentRef> refs) {
+Task<Errno> StripeMonitor::removeFreed(NodeId node, std::vector<FragmentRef> refs) {
   FragmentClient::To to{node, parts_.keeper.epochOf(refs[0].block.chain())};
   auto err = co_await parts_.client.remove(to, refs);
-  if (err == Errno::OK || !parts_.keeper.isOnline(node)) co_return;
+  if (err == Errno::OK || !parts_.keeper.isOnline(node)) co_return err;
   for (const auto& ref : refs) suspect(ref.block);
+  co_return err;
 }
 
 }  // namespace dfs

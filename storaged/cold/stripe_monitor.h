@@ -14,7 +14,7 @@ namespace dfs {
 
 class StripeMonitor {
  public:
-  StripeMonitor(const ColdParts& parts, AskFate askFate);
+  StripeMonitor(const ColdParts& parts, AskFates askFates);
   KJ_DISALLOW_COPY(StripeMonitor);
 
   StripeState& stateOf(StripeId id) { return stripes_[id].state; }  // stays valid
@@ -40,15 +40,16 @@ class StripeMonitor {
   Task<void> schedule();
   Task<void> pass(StripeId id);
   Task<void> comparePage(Pass& pass);
+  Task<void> dropFreed(const BlockPage& page, StripeListing& listing);
   Task<void> checkSuspects(StripeId id);
-  Task<Findings> reconcileIn(StripeId id, BlockId block, std::set<NodeId>& silent);
-  void note(StripeId id, Findings found, const std::set<NodeId>& silent);
-  Task<void> removeFreed(NodeId node, std::vector<FragmentRef> refs);
+  Task<Findings> reconcileIn(StripeId id, BlockId block, Setbacks& setbacks);
+  void note(StripeId id, Findings found, const Setbacks& setbacks);
+  Task<Errno> removeFreed(NodeId node, std::vector<FragmentRef> refs);
   std::vector<StripeId> activeIn(ChainId chain) const;
   uint64_t now() { return parts_.env.clock.bootMs(); }
 
   const ColdParts parts_;
-  AskFate askFate_;
+  AskFates askFates_;
   std::map<StripeId, Entry> stripes_;
   Admission turns_;
   Signal due_;

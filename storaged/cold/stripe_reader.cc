@@ -7,8 +7,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kLateFragmentMs = 700;  // twice that is less than a client's patience
-constexpr uint64_t kAvoidedMs = 3'000;
+constexpr uint64_t kLateFragmentMs = 1'000;  // half of a client's patience
 
 BlockSpan commonPart(BlockSpan a, BlockSpan b) {
   auto from = std::max(a.offset, b.offset);
@@ -93,14 +92,28 @@ Task<Outcome<BlockPiece>> StripeReader::readFragment(Source& source, uint8_t pos
   const auto& manifest = source.manifest;
   auto holders = source.members;
   std::erase_if(holders, [&](const StripeMember& member) {
-    return (manifest.code.data > 1 && member.position != position) ||
-           clock_.bootMs() < avoidedUntilMs_[member.node];
+    return (manifest.code.data > 1 && member.position != position) || client_.wasLate(member.node);
   });
-  auto direct = co_await gather(source, kj::mv(holders), span, 1, false);
-  if (!direct.pieces.empty()) co_return kj::mv(direct.pieces.begin()->second);
+  // A late answer may still beat the decoding.
+  std::optional<BlockPiece> piece;
+  auto direct = kj::Promise<Gathered>(gather(source, holders, span, 1))
+                    .then([&](Gathered found) {
+                      if (!found.pieces.empty()) piece = kj::mv(found.pieces.begin()->second);
+                    })
+                    .fork();
+  auto patience = direct.addBranch();
+  if (!holders.empty() && manifest.code.data > 1)
+    patience = patience.exclusiveJoin(client_.untilQuiet(holders[0].node, kLateFragmentMs));
+  co_await kj::mv(patience);
+  if (piece) co_return kj::mv(*piece);
 
   BlockBytes bytes{position * manifest.fragmentBytes() + span.offset, sharedBytes(span.bytes)};
-  auto err = co_await assemble(source, chunksAround(manifest, span), bytes);
+  auto answered = direct.addBranch().then([&]() -> kj::Promise<Errno> {
+    if (piece) return Errno::OK;
+    return kj::NEVER_DONE;
+  });
+  auto err = co_await answered.exclusiveJoin(assemble(source, chunksAround(manifest, span), bytes));
+  if (piece) co_return kj::mv(*piece);
   if (err != Errno::OK) co_return err;
   if (bytes.lost.any()) co_return Errno::CORRUPT;
   co_return withSums(bytes.offset, kj::mv(bytes.data));
@@ -121,7 +134,7 @@ Task<Errno> StripeReader::assemble(Source& source, BlockSpan chunks, BlockBytes&
   auto chunk = source.manifest.chunkBytes();
   auto err = Errno::OK;
   if (chunks.bytes <= kReadBytesMax) {
-    auto found = co_await gather(source, source.members, chunks, k, true);
+    auto found = co_await gather(source, source.members, chunks, k);
     // The damage to different fragments may be in different chunks.
     if (found.pieces.size() >= k || !found.metDamage || chunks.bytes == chunk) {
       for (uint8_t position = 0; position < k && err == Errno::OK; ++position)
@@ -177,34 +190,34 @@ bool StripeReader::mayBeElsewhere(const Source& source) {
 
 Task<StripeReader::Gathered> StripeReader::gather(const Source& source,
                                                   std::vector<StripeMember> members, BlockSpan span,
-                                                  size_t wanted, bool waitsForLate) {
+                                                  size_t wanted) {
   // Asks as few of them as it can, until it has that many positions.
-  auto nowMs = clock_.bootMs();
-  std::ranges::stable_sort(members, {},
-                           [&](auto& member) { return nowMs < avoidedUntilMs_[member.node]; });
+  std::ranges::stable_sort(members, {}, [&](auto& member) { return client_.wasLate(member.node); });
   Gathered found;
-  std::multiset<NodeId> awaited;
-  bool isLate = false;
+  std::set<size_t> awaited, timely;  // by their place among the members
   Signal news;
   kj::Vector<kj::Promise<void>> running;
-  auto late = clock_.timer().afterDelay(kLateFragmentMs * kj::MILLISECONDS).then([&]() {
-    for (auto node : awaited) avoidedUntilMs_[node] = clock_.bootMs() + kAvoidedMs;
-    isLate = true;
-    news.wake();
-  });
-  running.add(late.eagerlyEvaluate(nullptr));
-  for (auto next = members.begin(); found.pieces.size() < wanted && (waitsForLate || !isLate);) {
-    while (next != members.end() && (isLate || found.pieces.size() + awaited.size() < wanted)) {
-      auto member = *next++;
+  for (size_t next = 0; found.pieces.size() < wanted;) {
+    for (; next < members.size() && found.pieces.size() + timely.size() < wanted; ++next) {
+      auto member = members[next];
       if (found.pieces.contains(member.position)) continue;
       FragmentRef ref{source.manifest.block, source.manifest.code, member.position, source.id};
       auto asked = attempt(client_.read({member.node, source.epoch}, ref, span));
-      auto note = [&, member, entry = awaited.insert(member.node)](auto tried) {
+      awaited.insert(next);
+      timely.insert(next);
+      auto answered = asked.then([&, member, next](auto tried) {
         found.add(member.position, kj::mv(tried.value).orDefault(Errno::AGAIN));
-        awaited.erase(entry);
+        awaited.erase(next);
+        timely.erase(next);
         news.wake();
-      };
-      running.add(asked.then(kj::mv(note)).eagerlyEvaluate(nullptr));
+      });
+      kj::Promise<void> quiet = client_.untilQuiet(member.node, kLateFragmentMs);
+      auto late = quiet.then([&, next]() -> kj::Promise<void> {
+        timely.erase(next);
+        news.wake();
+        return kj::NEVER_DONE;
+      });
+      running.add(answered.exclusiveJoin(kj::mv(late)).eagerlyEvaluate(nullptr));
     }
     if (awaited.empty()) break;
     co_await news.next();

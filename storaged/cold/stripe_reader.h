@@ -17,8 +17,7 @@ struct BlockBytes {
 
 class StripeReader {
  public:
-  StripeReader(Clock& clock, ViewKeeper& keeper, FragmentClient& client)
-      : clock_(clock), keeper_(keeper), client_(client) {}
+  StripeReader(ViewKeeper& keeper, FragmentClient& client) : keeper_(keeper), client_(client) {}
   KJ_DISALLOW_COPY(StripeReader);
 
   Task<Outcome<BlockPiece>> read(Manifest manifest, BlockSpan span);
@@ -38,13 +37,11 @@ class StripeReader {
   Errno fillIn(const Source& source, const Gathered& found, uint8_t position, BlockSpan chunks,
                BlockBytes& into);
   Task<Gathered> gather(const Source& source, std::vector<StripeMember> members, BlockSpan span,
-                        size_t wanted, bool waitsForLate);
+                        size_t wanted);
   bool mayBeElsewhere(const Source& source);
 
-  Clock& clock_;
   ViewKeeper& keeper_;
   FragmentClient& client_;
-  std::map<NodeId, uint64_t> avoidedUntilMs_;  // stores that were late are asked last
   uint64_t decodedBytes_ = 0;
 };
 

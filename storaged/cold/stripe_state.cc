@@ -8,7 +8,10 @@ constexpr uint64_t kFirstRetryMs = 500, kLastRetryMs = 16'000;
 }  // namespace
 
 void StripeState::see(const View& view, const ChainInfo& chain) {
-  if (std::exchange(epoch_, chain.epoch) != chain.epoch) blockers_.clear();
+  if (std::exchange(epoch_, chain.epoch) != chain.epoch) {
+    blockers_.clear();
+    reportedClean_.reset();
+  }
   Setting now{chain, {}};
   now.chain.epoch = 0;
   auto add = [&](NodeId id) {
@@ -100,7 +103,7 @@ StripeReport StripeState::report(ErasureCode code) {
   report.degraded = all & checked_->degraded;
   report.isClean = !checked_->mayHaveOldSeals && suspects_.empty() && !isCheckingSuspect_;
   report.isEmpty = !checked_->isInUse;
-  if (report.isClean) reportedCleanIn_ = epoch_;
+  if (report.isClean) reportedClean_ |= report.complete;
   return report;
 }
 

@@ -3,8 +3,8 @@
 //
 // Thread: the loop's. Owner: StripeMonitor. Invariants:
 //   1. The report rests only on a pass that began after the last change of members.
-//   2. In an epoch in which it has reported the stripe clean, no member counts as stale here: the
-//      leader may act on that report at any time.
+//   2. A position that it has reported clean does not count as stale here for the rest of the epoch:
+//      the leader may act on that report at any time.
 
 #include "storaged/cold/holdings.h"
 
@@ -34,8 +34,8 @@ class StripeState {
   bool hasLeftovers() const { return found_.hasLeftovers; }
   std::optional<uint32_t> lostFrom(BlockId block) const;  // the offset of its first lost unit
 
-  bool mustUnseal(const StripeMember& member, uint64_t epoch) const {
-    return !member.isStale || reportedCleanIn_ == epoch;
+  bool mustUnseal(const StripeMember& member) const {
+    return !member.isStale || reportedClean_[member.position];
   }
   void noteBlocker(NodeId node, uint64_t epoch);
   StripeReport report(ErasureCode code);
@@ -48,7 +48,8 @@ class StripeState {
     bool operator==(const Setting&) const = default;
   };
   std::optional<Setting> setting_;
-  uint64_t generation_ = 0, epoch_ = 0, reportedCleanIn_ = 0;
+  uint64_t generation_ = 0, epoch_ = 0;
+  Positions reportedClean_;
   uint64_t passDueMs_ = 0, retryMs_ = 0;
   Findings found_;                   // since the last pass began
   std::optional<Findings> checked_;  // since the last one that has ended began

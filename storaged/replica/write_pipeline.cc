@@ -40,8 +40,8 @@ void WritePipeline::viewChanged() {
 }
 
 Task<void> WritePipeline::awaitFencedWrites() {
-  auto isFenced = [this](const auto& entry) {
-    return !parts_.keeper.view().live(SessionId(entry.second.client));
+  auto isFenced = [this, last = arrivals_](const auto& entry) {
+    return entry.second.number <= last && !parts_.keeper.view().live(entry.second.session);
   };
   while (std::ranges::any_of(pending_, isFenced)) co_await pendingChanged_.next();
 }
@@ -58,7 +58,7 @@ WritePipeline::Update::Update(WritePipeline& pipeline, kj::Own<Payload> payload,
       version_(version),
       baseEpoch_(baseEpoch),
       payload_(kj::mv(payload)) {
-  pipeline_.pending_[block_] = request_;
+  pipeline_.pending_[block_] = {SessionId(request_.client), ++pipeline_.arrivals_};
 }
 
 WritePipeline::Update::Update(WritePipeline& pipeline, BlockId block, const StoredBlock& state)
@@ -67,7 +67,7 @@ WritePipeline::Update::Update(WritePipeline& pipeline, BlockId block, const Stor
       request_(state.request),
       version_(state.at),
       isWholeBlock_(true) {
-  pipeline_.pending_[block_] = request_;
+  pipeline_.pending_[block_] = {SessionId(request_.client), ++pipeline_.arrivals_};
 }
 
 WritePipeline::Update::~Update() noexcept(false) {

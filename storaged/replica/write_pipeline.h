@@ -25,7 +25,8 @@ class WritePipeline {
   KJ_DISALLOW_COPY(WritePipeline);
 
   Task<void> awaitFencedWrites();
-  // Resolves when no session that has ended in the current view has a pending update here (C3).
+  // Resolves when the updates that are pending now for ended sessions are over (C3). Later ones are
+  // pending at their head, or are trims and conversions, which keep the last writer's request.
   RequestWindows& requests() { return requests_; }
 
   size_t pendingCount() const { return pending_.size(); }
@@ -40,7 +41,12 @@ class WritePipeline {
   const ReplicaParts parts_;
   SpaceReservations& reservations_;
 
-  std::map<BlockId, RequestId> pending_;
+  struct Pending {
+    SessionId session;
+    uint64_t number;  // in order of arrival
+  };
+  std::map<BlockId, Pending> pending_;
+  uint64_t arrivals_ = 0;
   Signal pendingChanged_;
   size_t blocked_ = 0;
   uint64_t committed_ = 0, wholeBlocks_ = 0;

@@ -114,8 +114,9 @@ Task<void> queueConversions(AccessParts* parts, ConvertCall context) {
   }
   if (range.above > range.upTo || wanted.size() > kInventoryBlocksMax) err = Errno::INVAL;
   if (err != Errno::OK) co_return context.getResults().setErr(err);
-  auto unsuitable = co_await parts->cold.queue.replace(range, kj::mv(wanted));
-  context.getResults().setLastFailure(parts->cold.queue.lastFailure(chain));
+  auto answer = co_await parts->cold.queue.replace(range, kj::mv(wanted));
+  const auto& unsuitable = answer.unsuitable;
+  context.getResults().setLastFailure(answer.lastFailure);
   auto list = context.getResults().initUnsuitable(unsuitable.size());
   for (uint32_t i = 0; i < list.size(); ++i) list.set(i, unsuitable[i].value);
 }

@@ -276,15 +276,17 @@ Task<bool> Heartbeat::fetchView(uint64_t known) {
   co_return true;
 }
 
-Task<Outcome<BlockFate>> Heartbeat::askFate(BlockId block) {
+Task<Outcome<BlockFates>> Heartbeat::askFates(std::vector<BlockId> blocks) {
   using Answer = capnp::Response<schema::Registry::BlockFatesResults>;
   if (registry_ == nullptr) co_return Errno::AGAIN;
   auto req = KJ_ASSERT_NONNULL(registry_).blockFatesRequest();
-  req.initBlocks(1).set(0, block.value);
+  auto list = req.initBlocks(blocks.size());
+  for (uint32_t i = 0; i < list.size(); ++i) list.set(i, blocks[i].value);
   auto tried = co_await attempt(withTimeout<Answer>(env_, kRegisterMs, req.send()));
   KJ_IF_MAYBE(answer, tried.value) {
-    if (answer->getErr() == Errno::OK && answer->getFates().size() == 1)
-      co_return answer->getFates()[0];
+    BlockFates fates;
+    for (auto fate : answer->getFates()) fates.push_back(fate);
+    if (answer->getErr() == Errno::OK && fates.size() == blocks.size()) co_return fates;
   }
   co_return Errno::AGAIN;
 }

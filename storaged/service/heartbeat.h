@@ -63,7 +63,7 @@ class Heartbeat final {
   // Once. Throws if the name server says that what this daemon announces cannot be.
   bool registered() const { return registered_; }
   kj::Maybe<schema::Registry::Client> registry() { return registry_; }  // may be disconnected
-  Task<Outcome<BlockFate>> askFate(BlockId block);  // as Registry.blockFates; AGAIN
+  Task<Outcome<BlockFates>> askFates(std::vector<BlockId> blocks);  // as Registry.blockFates; AGAIN
   uint64_t settledView() const { return settled_; }
   const std::string& lastError() const { return lastError_; }
 

@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/block_references.h"
+#include "tests/sim/fragment_oracle.h"
 #include "tests/support/storaged/index_audit.h"
 
 #include <rpc-schema/cluster.capnp.h>
@@ -10,6 +11,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kBlocksPerCall = 1000;
+constexpr uint64_t kFragmentsSettledMs = 60'000;
 constexpr uint64_t kTailsGoneMs = 700'000;  // beyond the period of the search for them
 constexpr uint64_t kStraysGoneMs = 9'000;   // a store deletes them within two rounds of 4 s
 
@@ -108,6 +110,23 @@ std::vector<std::string> strayBlocks(SimCluster& cluster) {
   return strays;
 }
 
+void checkFragments(SimCluster& cluster, std::vector<std::string>& problems) {
+  auto isSettled = [&]() {
+    return cluster.leader() && FragmentOracle(cluster).unsettled().empty();
+  };
+  for (uint64_t ms = 0; ms < kFragmentsSettledMs && !isSettled(); ms += 1000) cluster.pass(1000);
+  if (!cluster.leader()) return problems.push_back("no name server leads");
+  FragmentOracle oracle(cluster);
+  if (!isSettled()) problems.push_back(oracle.unsettled());
+  for (const auto& [id, block] : oracle.blocks()) {
+    for (const auto& one : block.fragments) {
+      auto err = cluster.promptly<Errno>(10'000, cluster.store(one.store).store().verify(one.key));
+      if (err != Errno::OK && err != Errno::NO_BLOCK)  // it may have been freed or moved since
+        problems.push_back("a fragment of block " + std::to_string(id.value) + " is unsound");
+    }
+  }
+}
+
 std::set<uint64_t> blocksOfUnnamedFiles(SimCluster& cluster) {
   std::set<uint64_t> blocks;
   auto leader = cluster.leader();
@@ -141,6 +160,7 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
   for (uint64_t ms = 0; ms < kTailsGoneMs && !unreferencedTails(cluster).empty(); ms += 1000)
     cluster.pass(1000);
   for (auto& tail : unreferencedTails(cluster)) problems.push_back(tail);
+  checkFragments(cluster, problems);
   // H2: a chain may have moved just now.
   for (uint64_t ms = 0; ms < kStraysGoneMs && !strayBlocks(cluster).empty(); ms += 1000)
     cluster.pass(1000);
@@ -155,7 +175,9 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
   for (uint32_t i = 0; i < cluster.stores(); ++i) {
     if (!cluster.storeRuns(i)) continue;
     auto& blocks = cluster.store(i).store();
-    for (auto block : blocks.list(BlockId(), UINT32_MAX)) lying.insert(block.value);
+    for (auto block : blocks.list(BlockId(), UINT32_MAX)) {
+      if (!isFragmentKey(block)) lying.insert(block.value);
+    }
     if (auto wrong = auditIndex(blocks); !wrong.empty())
       problems.push_back(cluster.storeName(i) + ": " + wrong);
   }

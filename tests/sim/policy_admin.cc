@@ -35,13 +35,7 @@ PolicyAdmin::~PolicyAdmin() noexcept(false) = default;
 
 PolicyAdmin::Command PolicyAdmin::newCommand() {
   Command command{cluster_.machineOf("admin").process("/command"), {}};
-  VfsOptions options;
-  for (uint32_t i = 0; i < cluster_.nameservers(); ++i)
-    options.nameservers.push_back(cluster_.nameAddress(i));
-  options.host = "admin";
-  options.what = "dfs policy";
-  options.isCommand = true;
-  command.vfs = newVfs(command.process->env, options);
+  command.vfs = cluster_.newCommand(*command.process, "dfs policy");
   return command;
 }
 

@@ -3,6 +3,7 @@
 #include "common/cluster/moment.h"
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/quotas.h"
+#include "tests/sim/cold_admin.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/policy_admin.h"
 
@@ -20,6 +21,7 @@ struct RunPlan {
   bool model = false;  // the model workload; otherwise the shared one
   uint64_t rageMs = 0;
   Faults::Target target = Faults::Target::kEverything;
+  bool isCold = false;
 };
 
 SimShape shapeOf(SimRandom& random, uint32_t nameservers) {
@@ -53,8 +55,9 @@ std::string classesOf(const SimShape& shape, const PolicyAdmin* admin) {
 }
 
 void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faults,
-             PolicyAdmin* admin, const RunPlan& plan, RunResult& result) {
+             PolicyAdmin* admin, ColdAdmin* cold, const RunPlan& plan, RunResult& result) {
   work.prepare();
+  if (cold != nullptr) cold->start();
   if (admin != nullptr) admin->start(plan.target == Faults::Target::kEverything ? 3000 : 1000);
   bool ended = false;
   auto running =
@@ -77,6 +80,7 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
   if (stopIf()) return;
   if (!cluster.waitHealthy(kHealMs)) return journal.fail("not healthy: " + cluster.trouble());
   if (admin != nullptr) admin->stop();
+  if (cold != nullptr) cold->stop();
   // Until clients avoid no store any more.
   cluster.pass(plan.target == Faults::Target::kEverything ? 17'000 : 1000);
   work.stop();
@@ -122,7 +126,9 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
   auto& shape = plan.shape;
   SimCluster cluster(seed, shape);
   Journal journal(cluster.world.time);
-  auto admin = hasClasses(seed) ? std::make_unique<PolicyAdmin>(cluster, journal, seed) : nullptr;
+  auto admin = hasClasses(seed) && !plan.isCold
+                   ? std::make_unique<PolicyAdmin>(cluster, journal, seed)
+                   : nullptr;
   kj::Own<Workload> work;
   auto failure = kj::runCatchingExceptions([&]() {
     cluster.create();
@@ -143,7 +149,9 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
                    std::to_string(shape.clients) + " clients, blocks of " +
                    std::to_string(shape.blockBytes) + (shape.delaysNames ? ", names delayed" : "") +
                    classesOf(shape, admin.get()) + "; " + faults.kinds();
-    history(cluster, *work, journal, faults, admin.get(), plan, result);
+    auto cold = plan.isCold ? std::make_unique<ColdAdmin>(cluster, journal, faults, seed) : nullptr;
+    history(cluster, *work, journal, faults, admin.get(), cold.get(), plan, result);
+    if (cold) result.encodings = cold->encodings();
   });
   if (journal.failed()) {
     // How things stood then helps whoever looks for the reason.
@@ -175,6 +183,19 @@ RunResult runSeed(uint64_t seed, uint32_t nameservers) {
   plan.model = random.chance(50);
   plan.rageMs = random.between(20'000, 60'000);
   if (hasClasses(seed)) mixClasses(random, plan.shape);
+  return runPlan(seed, plan);
+}
+
+RunResult runColdSeed(uint64_t seed, uint32_t nameservers) {
+  if (nameservers == 0) nameservers = seed % 5 == 0 ? 3 : 1;
+  SimRandom random(seed * 7919 + 4);
+  RunPlan plan{shapeOf(random, nameservers)};
+  plan.isCold = true;
+  plan.model = random.chance(50);
+  plan.rageMs = random.between(15'000, 40'000);
+  plan.shape.stores = static_cast<uint32_t>(random.between(3, random.chance(70) ? 4 : 6));
+  if (plan.shape.stores >= 2U * plan.shape.replicas && random.chance(50))
+    plan.shape.classes = {StorageClass::SSD, StorageClass::HDD};
   return runPlan(seed, plan);
 }
 

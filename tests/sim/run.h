@@ -16,12 +16,17 @@ struct RunResult {
   uint64_t virtualMs = 0;
   uint64_t listedAhead = 0;  // amid the faults, by the clients that run at their end (M13)
   uint64_t policyChanges = 0, convertedBytes = 0;
+  uint64_t encodings = 0;  // of blocks, at least
 };
 
-// In all kinds, the seeds for which hasClasses() holds have stores of both classes and changing policies.
+// In all other kinds than cold, the seeds for which hasClasses() holds have stores of both classes and changing policies.
 
 RunResult runSeed(uint64_t seed, uint32_t nameservers = 0);
 // 0: by the last digit of the seed: three for 1 and 4, five for 6, else one.
+
+RunResult runColdSeed(uint64_t seed, uint32_t nameservers = 0);
+// The same on three to six stores, whose blocks keep changing between replicas and fragments (Z).
+// Its only policy is that. 0: three for every fifth seed, else one.
 
 RunResult runGroupSeed(uint64_t seed, uint32_t nameservers = 0);
 // A short run on the smallest cluster, with twice the rate of faults in the group of name servers and none in the stores.

@@ -482,6 +482,29 @@ static size_t blocksWithLostUnits(BlockStore& store) {
   return count;
 }
 
+kj::Own<Vfs> SimCluster::newCommand(SimProcess& process, std::string what) {
+  VfsOptions options;
+  for (uint32_t i = 0; i < nameservers(); ++i) options.nameservers.push_back(nameAddress(i));
+  options.host = "admin";
+  options.what = kj::mv(what);
+  options.isCommand = true;
+  return newVfs(process.env, options);
+}
+
+std::string SimCluster::stripeTrouble() {
+  if (!leader()) return "no name server leads";
+  auto& cluster = *member(*leader())->leader()->cluster;
+  for (const auto& [id, chain] : cluster.view().chains) {
+    for (const auto& stripe : chain.stripes) {
+      const auto* report = cluster.stripeReport({id, stripe.code});
+      if (report == nullptr || report->epoch != chain.epoch ||
+          !(report->isEmpty || report->complete.count() == stripe.code.width()))
+        return "a stripe of chain " + std::to_string(id.value) + " is not complete";
+    }
+  }
+  return "";
+}
+
 std::string SimCluster::trouble() {
   if (auto why = groupTrouble(); !why.empty()) return why;
   for (auto& c : clients_) {
@@ -507,7 +530,7 @@ std::string SimCluster::trouble() {
         return "chain " + std::to_string(id.value) + " is not whole";
       }
     }
-    return "";
+    return stripeTrouble();
   }
   return "the name server does not answer";
 }

@@ -94,6 +94,7 @@ class SimCluster {
                    Recorder recorder = {});
   void killClient(uint32_t i);
   void startAll();
+  kj::Own<Vfs> newCommand(SimProcess& process, std::string what);  // not attached yet
   void powerCutNames();  // kills and takes what was not synced; starts nothing
   void powerCutStore(uint32_t i);
   void powerCutAll();  // every machine, the clients' too
@@ -173,6 +174,7 @@ class SimCluster {
   kj::Own<SimProcess> newProcess(const std::string& machine, std::string directory);
   void tend();
   std::string groupTrouble();
+  std::string stripeTrouble();
   void sizeDisk(uint32_t store);
 
   SimShape shape_;

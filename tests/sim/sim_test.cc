@@ -12,6 +12,15 @@ TEST(Simulator, PromisesHoldUnderFaults) {
   runSeeds(runSeed);
 }
 
+TEST(Simulator, ColdDataHoldsUnderFaults) {
+  runSeeds(runColdSeed);
+}
+
+TEST(Simulator, SeedsEncodeBlocks) {
+  quietLog();
+  EXPECT_GE(runColdSeed(1).encodings + runColdSeed(2).encodings, 40U);
+}
+
 TEST(Simulator, GroupHoldsUnderFaults) {
   runSeeds(runGroupSeed);
 }

@@ -1,0 +1,92 @@
+#include "tests/sim/cold_admin.h"
+
+#include "fuse-client/vfs/policies.h"
+#include "storaged/cold/cold_data.h"
+#include "tests/sim/fragment_oracle.h"
+
+namespace dfs {
+
+void convertAtHead(SimCluster& cluster, BlockId block, ErasureCode code) {
+  if (code) cluster.member(*cluster.leader())->leader()->cluster->wantStripe(block.chain(), code);
+  for (uint32_t i = 0; i < cluster.stores(); ++i) {
+    auto* cold = cluster.storeRuns(i) ? cluster.store(i).cold() : nullptr;
+    if (cold == nullptr || !cold->parts.keeper.isHead(block.chain())) continue;
+    cold->queue.add(block, {cold->parts.store.find(block).orDefault(StoredBlock()).at, code});
+  }
+}
+
+ColdAdmin::ColdAdmin(SimCluster& cluster, Journal& journal, const Faults& faults, uint64_t seed)
+    : cluster_(cluster),
+      journal_(journal),
+      faults_(faults),
+      random_(seed * 7919 + 5),
+      process_(cluster.machineOf("admin").process("/command")),
+      vfs_(cluster.newCommand(*process_, "dfs policy")) {}
+
+ColdAdmin::~ColdAdmin() noexcept(false) = default;
+
+kj::Promise<void> ColdAdmin::pause(uint64_t ms) {
+  return cluster_.world.time.timer.afterDelay(ms * kj::MILLISECONDS);
+}
+
+void ColdAdmin::start() {
+  running_ = kj::Promise<void>(changeRules()).exclusiveJoin(agitate()).eagerlyEvaluate(nullptr);
+}
+
+void ColdAdmin::stop() {
+  isStopping_ = true;
+  if (!cluster_.done(180'000, kj::mv(running_))) journal_.fail("a cold rule cannot be set");
+}
+
+ErasureCode ColdAdmin::randomCode() {
+  if (!cluster_.shape().classes.empty() && random_.chance(60)) return kColdOnHdd;
+  auto width = random_.between(3, cluster_.stores());
+  auto parity = random_.between(1, std::min<uint64_t>(width - 2, kParityFragmentsMax));
+  return {static_cast<uint8_t>(width - parity), static_cast<uint8_t>(parity)};
+}
+
+kj::Promise<Errno> ColdAdmin::setRule(ColdRule rule) {
+  auto set = vfs_->policies().set(kRootInode, StoragePolicy(), std::nullopt, {}, ColdChange{rule});
+  return set.then([this, rule](Errno err) {
+    journal_.note("cold " + coldName(rule.code) + " = " + nameOf(err).cStr());
+    // RANGE: too few stores are in service. BUSY: holders of leases wait for stores that are down.
+    if (err != Errno::OK && err != Errno::RANGE && err != Errno::BUSY)
+      journal_.fail(std::string("a cold rule answered ") + nameOf(err).cStr());
+    if (err == Errno::OK) rule_ = rule;
+    return err;
+  });
+}
+
+Task<void> ColdAdmin::changeRules() {
+  co_await vfs_->attach();
+  while (!isStopping_) {
+    auto rule = rule_ && random_.chance(20) ? ColdRule() : ColdRule{randomCode(), 0};
+    (void)co_await setRule(rule);
+    for (auto left = random_.below(rule_ ? 40 : 5) + 1; left != 0 && !isStopping_; --left)
+      co_await pause(1000);
+  }
+  ColdRule last{rule_.code, rule_ ? kColdAfterSecDefault : 0};
+  (void)co_await setRule(last);
+  co_await vfs_->detach();
+}
+
+Task<void> ColdAdmin::agitate() {
+  for (;;) {
+    co_await pause(random_.below(600));
+    if (!cluster_.leader()) continue;
+    FragmentOracle oracle(cluster_);
+    auto problem = oracle.undecodable();
+    if (problem.empty() && !faults_.diskWentBack()) problem = oracle.revivable();
+    if (!problem.empty() && !journal_.failed()) journal_.fail(problem);
+    for (const auto& [id, block] : oracle.blocks()) {
+      if (!block.isNamed || block.replicas.empty()) continue;
+      const auto& manifest = block.replicas[0].manifest;
+      if (manifest) manifests_.insert(manifest->id());
+      if (isStopping_ || random_.below(oracle.blocks().size()) >= (manifest ? 1 : 6)) continue;
+      auto code = manifest ? ErasureCode() : rule_.codeFor(cluster_.shape().replicas);
+      convertAtHead(cluster_, id, code);
+    }
+  }
+}
+
+}  // namespace dfs
