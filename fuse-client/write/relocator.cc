@@ -10,6 +10,7 @@ namespace {
 constexpr size_t kMovesPerStep = 8;  // they run in parallel, and a recall waits for them
 constexpr uint64_t kStallCheckMs = 500;
 constexpr uint64_t kStallMsMax = 5'000;
+constexpr uint64_t kNoProgressMsMax = 60'000;  // a cold block's stripe is not in the view
 
 }  // namespace
 
@@ -131,10 +132,14 @@ Task<Errno> Relocator::whenStalled(StoragePolicy policy, const Moves& moves) {
   auto isDown = [&pools](const Move& move) {
     return pools.isDown(move.old.block.chain()) || pools.isDown(move.copy.chain());
   };
-  for (uint64_t stalledMs = 0; stalledMs < kStallMsMax;) {
+  size_t writesBefore = 0;
+  for (uint64_t stalledMs = 0, idleMs = 0; stalledMs < kStallMsMax && idleMs < kNoProgressMsMax;) {
     co_await session_.clock().timer().afterDelay(kStallCheckMs * kj::MILLISECONDS);
     bool isStalled = !pools.anyServes(policy) || std::ranges::any_of(moves, isDown);
     stalledMs = isStalled ? stalledMs + kStallCheckMs : 0;
+    size_t writes = 0;
+    for (const auto& move : moves) writes += move.writes.size();
+    idleMs = std::exchange(writesBefore, writes) == writes ? idleMs + kStallCheckMs : 0;
   }
   co_return Errno::AGAIN;
 }

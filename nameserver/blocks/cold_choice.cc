@@ -32,7 +32,11 @@ ColdChoice chooseCold(const ColdDemand& demand, const StoredExtent& stored,
   for (auto& [directory, rule] : demand.rules) codes.insert(rule.codeFor(facts.replicas));
   auto choice = chooseForReplicas(codes, demand, stored.length, facts);
   if (!stored.code) return choice;
-  if (codes.contains(stored.code)) return {ColdState::COLD};
+  auto asksForMore = [&](ErasureCode code) {
+    return (code ? code.parity : facts.replicas - 1) > stored.code.parity;
+  };
+  if (codes.contains(stored.code) && std::ranges::none_of(codes, asksForMore))
+    return {ColdState::COLD};
   if (stored.isLost) return {ColdState::SKIPPED};  // its fragments may yet come back
   return choice.convertTo ? choice : ColdChoice{ColdState::RETURNING, ErasureCode()};
 }

@@ -1,5 +1,6 @@
 #include "nameserver/blocks/cold_selector.h"
 
+#include "common/cluster/conversion_floor.h"
 #include "nameserver/blocks/chain_class.h"
 #include "nameserver/meta/block_references.h"
 
@@ -49,6 +50,7 @@ ColdSelector::ColdSelector(Env& env, Queries& queries, Cluster& cluster, Leases 
 void ColdSelector::request(ScanRequests& requests) {
   schedule_.request(requests);
   obstacles_.clear();
+  shortOfSpace_.reset();
 }
 
 void ColdSelector::begin(ChainId chain) {
@@ -137,6 +139,19 @@ ColdFacts ColdSelector::factsOf(ChainId id) {
   return {chain.replicas, isOnHardDisks, env_.clock.wallTime().sec};
 }
 
+bool ColdSelector::hasRoomForReplicas(ChainId id) {
+  if (!shortOfSpace_) {
+    shortOfSpace_.emplace();
+    for (auto& store : cluster_.nodes()) {
+      if (!isAboveConversionFloor(store.freeBytes, store.totalBytes))
+        shortOfSpace_->insert(store.id);
+    }
+  }
+  return std::ranges::none_of(cluster_.view().chains.at(id).members, [this](auto& member) {
+    return shortOfSpace_->contains(member.node);
+  });
+}
+
 BlockTail ColdSelector::tailOf(const StoredExtent& stored) {
   auto store = queries_.store();
   if (meta::referencesTo(store, stored.block, stored.length).length >= stored.length)
@@ -158,6 +173,10 @@ Task<void> ColdSelector::askHead(ChainId chain, std::vector<Candidate>& candidat
   auto above = std::exchange(pass.askedUpTo, candidates.back().stored.block);
   StoredExtents wanted;
   for (auto& one : candidates) {
+    if (one.choice.state == ColdState::RETURNING && !hasRoomForReplicas(chain)) {
+      one.choice.convertTo.reset();
+      pass.tally.obstacle = conversionObstacle(Errno::NO_SPACE);
+    }
     if (!one.choice.convertTo) continue;
     wanted.push_back(one.stored);
     wanted.back().code = *one.choice.convertTo;

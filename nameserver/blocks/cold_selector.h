@@ -68,6 +68,7 @@ class ColdSelector final : public BlockVisitor {
   Task<void> askHead(ChainId chain, std::vector<Candidate>& candidates, Pass& pass);
 
   ColdFacts factsOf(ChainId id);
+  bool hasRoomForReplicas(ChainId id);
   BlockTail tailOf(const StoredExtent& stored);
   void askBackIfQuiet(InodeId file, int64_t nowSec);
   static void count(const Candidate& block, uint8_t replicas, Pass& pass);
@@ -85,6 +86,7 @@ class ColdSelector final : public BlockVisitor {
   std::map<InodeId, Figures> byPolicy_;
   Figures total_;
   std::map<ErasureCode, std::string> obstacles_;  // until the next request()
+  std::optional<std::set<NodeId>> shortOfSpace_;  // likewise
 };
 
 }  // namespace dfs

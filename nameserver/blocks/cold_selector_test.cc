@@ -129,6 +129,10 @@ struct ColdModel : ColdTree {
       bool agree = asked.size() == 1 && file.bytes > 256;
       bool isInPlace = agree && asked.contains(kColdOnHdd);
       if (!asked.empty() && !asked.contains(code)) code = {};
+      int replicas = cluster.view().chains.at(BlockId(blockOf(ino)).chain()).replicas;
+      for (auto other : asked) {
+        if ((other.data < 2 ? replicas - 1 : other.parity) > code.parity) code = {};
+      }
       if (agree && !isInPlace) code = *asked.begin();
       ASSERT_EQ(codeOf(ino), code) << ino;
       if (!asked.empty() && (code || isInPlace)) coldBytes += file.bytes;

@@ -86,6 +86,9 @@ Task<void> ChainController::step() {
   co_await stripes_.admit(arrivals);
   co_await reconfigureChains();
   co_await writeOnlineFlags();
+  admission_.refuseOlderDisks();
+  arrivals = admission_.arrivals();
+  co_await stripes_.distrustOlderDisks(arrivals);
   co_await admission_.finishBatch();
   co_await writeEpochs();
   co_await createChains();

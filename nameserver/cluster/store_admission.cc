@@ -161,6 +161,18 @@ Arrivals StoreAdmission::arrivals() const {
   return all;
 }
 
+void StoreAdmission::refuseOlderDisks() {
+  for (auto& pending : queue_) {
+    if (pending.number > lastTaken_ || pending.refused || !pending.olderDisk) continue;
+    auto known = byUuid(c_.view, pending.node.uuid);
+    auto waiting = known == nullptr ? "" : waitingForDisk(c_, known->id);
+    if (waiting.empty()) continue;
+    refuse(pending, Errno::REFUSED,
+           "the disk of " + known->name + " is older than the one that served last, and " +
+               waiting + " wait for what that one has; `dfs status` says what to do");
+  }
+}
+
 Task<void> StoreAdmission::finishBatch() {
   while (!queue_.empty() && queue_.front().number <= lastTaken_) {
     auto& pending = queue_.front();
@@ -169,13 +181,6 @@ Task<void> StoreAdmission::finishBatch() {
       continue;
     }
     auto known = byUuid(c_.view, pending.node.uuid);
-    if (auto waiting = pending.olderDisk ? waitingForDisk(c_, known->id) : ""; !waiting.empty()) {
-      refuse(pending, Errno::REFUSED,
-             "the disk of " + known->name + " is older than the one that served last, and " +
-                 waiting + " wait for what that one has; `dfs status` says what to do");
-      queue_.pop_front();
-      continue;
-    }
     RegistrationResult answer;
     answer.cluster = KJ_ASSERT_NONNULL(c_.state.cluster()).uuid;
     if (known == nullptr) {

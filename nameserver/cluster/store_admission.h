@@ -1,7 +1,7 @@
 #pragma once
 // Registrations of storage daemons, from the call to its answer. They queue here, and a step takes
 // all that wait as one batch: takeBatch(), validate() for each, addNewStores(), and after the chains
-// have been reconfigured, finishBatch().
+// have been reconfigured, refuseOlderDisks() and finishBatch().
 //
 // Thread: the loop's. Owner: ChainController.
 // Invariant: of several queued registrations of one store, the newest incarnation wins, and of these
@@ -63,6 +63,7 @@ class StoreAdmission {
   void validate(PendingRegistration& pending);    // answers it if it is refused
   Task<void> addNewStores();                      // they get their ids, and are in no chain yet
   Arrivals arrivals() const;                      // of the batch, those that were not refused
+  void refuseOlderDisks();                        // while data waits for the newer ones (C11)
   Task<void> finishBatch();                       // writes their records, and answers
   bool hasMore() const { return lastTaken_ != lastNumber_; }  // than the batch
   void acceptOlderDisk(NodeId node);  // its newer one has been given up (C11)

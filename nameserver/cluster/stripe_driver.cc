@@ -64,16 +64,27 @@ void StripeDriver::markStale(Edits& edits, NodeId node, const FragmentBytes& hel
   }
 }
 
+bool StripeDriver::hasOlderDisk(NodeId node, const PendingRegistration& pending) const {
+  return pending.olderDisk || c_.view.nodes.at(node).incarnation == 0;  // or that was given up
+}
+
+Task<void> StripeDriver::distrustOlderDisks(const Arrivals& arrivals) {
+  Edits edits;
+  for (auto [node, pending] : arrivals) {
+    auto& held = pending->disk.fragments;
+    if (held != nullptr && hasOlderDisk(node, *pending)) markStale(edits, node, *held);
+  }
+  if (!edits.empty()) co_await write(kj::mv(edits));
+}
+
 Task<void> StripeDriver::admit(const Arrivals& arrivals) {
   Edits edits;
   for (auto [node, pending] : arrivals) {
     if (!pending->isNew) sound_.clear();
     auto& held = pending->disk.fragments;
     if (held == nullptr || held->empty()) continue;
-    // An older disk (C11) has seals again that its store had removed.
-    bool isOlder = pending->olderDisk || c_.view.nodes.at(node).incarnation == 0;
-    if (isOlder) markStale(edits, node, *held);
-    if (!pending->disk.isBeforeLeap || isOlder) continue;  // run() lists it once it is in service
+    // run() lists the others once they are in service.
+    if (!pending->disk.isBeforeLeap || hasOlderDisk(node, *pending)) continue;
     for (auto& [place, bytes] : *held) {
       if (!isUnlisted(edits, node, place)) continue;
       auto& stripe = addHolder(edit(edits, place.stripe.chain, node), place.stripe.code,

@@ -16,6 +16,7 @@ class StripeDriver {
 
   void want(StripeId id);                      // as Cluster::wantStripe()
   Task<void> admit(const Arrivals& arrivals);  // before their registrations are answered (H6)
+  Task<void> distrustOlderDisks(const Arrivals& arrivals);  // likewise; they have old seals (Z9)
   Task<Healing> run(StoreSummaries& stores);
   // Tells the work that is left, and sets each store's `fragmentBytesComing`.
   Task<StripePlan> plan(StoreSummaries& stores);  // likewise, and writes nothing
@@ -30,6 +31,7 @@ class StripeDriver {
   ChainInfo& edit(Edits& edits, ChainId id, NodeId finder);
   bool isUnlisted(const Edits& edits, NodeId node, const StripePosition& held) const;
   bool holds(const Arrivals& arrivals, NodeId node, const StripePosition& place) const;
+  bool hasOlderDisk(NodeId node, const PendingRegistration& pending) const;
   void markStale(Edits& edits, NodeId node, const FragmentBytes& held);
   Task<void> write(Edits edits);
   StripeWishes currentWishes();

@@ -94,7 +94,7 @@ TEST(StripeDriver, OnlyACurrentReportChangesMarks) {
   t.state.now.version += 1;
   t.daemons[t.other().value].diskSaw = {1};
   EXPECT_EQ(t.enroll(t.other().value), Errno::REFUSED);
-  EXPECT_EQ(t.stale(), 1u);
+  EXPECT_EQ(t.stale(), 0u);  // the right disk may yet come
 }
 
 TEST(StripeDriver, HealthFollowsChecksAndOutages) {

@@ -107,18 +107,30 @@ Task<Errno> BlockConverter::restore(BlockId block, BlockVersion expected, uint32
   if (!seen.ok()) co_return seen.err();
   if (seen->stored.at != expected || !seen->manifest) co_return Errno::STALE;
   auto length = std::min(lengthMax, seen->stored.length);
+  auto err = co_await parts_.updater.checkRoom(*seen, length);
+  if (err != Errno::OK) co_return err;
   auto bytes = co_await parts_.reader.readUpTo(*seen->manifest, length);
   if (!bytes.ok()) co_return bytes.err();
   monitor_.suspect(block);  // to delete the fragments afterwards, or to seal them again
   // After a restore they may be on a store that the metadata does not know yet (H6).
   if (bytes->lost.any() && (losses == Losses::REFUSED || parts_.keeper.predatesRestore(block)))
     co_return Errno::NO_BLOCK;
-  auto err = co_await unseal(*seen);
+  err = co_await unseal(*seen);
   if (err == Errno::OK) err = co_await parts_.updater.makeReplicas(*seen, kj::mv(*bytes));
   if (err != Errno::OK) co_return err;
   ++restored_;
   monitor_.stateOf({block.chain(), seen->manifest->code}).noteColdBlocks(-1);
   co_return Errno::OK;
+}
+
+Task<Errno> BlockConverter::trim(BlockId block, BlockVersion expected, uint32_t length) {
+  auto manifest = manifestOf(parts_.store, block);
+  const auto* chain = parts_.keeper.view().chain(block.chain());
+  if (!manifest || chain == nullptr) co_return Errno::STALE;
+  if (length * chain->replicas >= manifest->fragmentBytes() * manifest->code.width())
+    co_return Errno::OK;
+  auto err = co_await restore(block, expected, length, Losses::REFUSED);
+  co_return err == Errno::NO_BLOCK ? Errno::CORRUPT : err;
 }
 
 Task<Errno> BlockConverter::unseal(const Seen& seen) {

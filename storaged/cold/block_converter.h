@@ -20,6 +20,8 @@ class BlockConverter {
   enum class Losses { ACCEPTED, REFUSED };
   Task<Errno> restore(BlockId block, BlockVersion expected, uint32_t lengthMax, Losses losses);
   // The replicas end at `lengthMax`. NO_BLOCK: they would have lost units, and must not.
+  Task<Errno> trim(BlockId block, BlockVersion expected, uint32_t length);
+  // As NodeControl.trim. It does nothing if the replicas would take more space than the fragments.
 
   uint64_t encodedBlocks() const { return encoded_; }
   uint64_t restoredBlocks() const { return restored_; }

@@ -1,11 +1,6 @@
 #include "storaged/cold/conversion_queue.h"
 
 namespace dfs {
-namespace {
-
-constexpr size_t kConvertedAtOnce = 2;
-
-}  // namespace
 
 Task<ConversionQueue::Answer> ConversionQueue::replace(IdRange range, Conversions wanted) {
   auto chain = range.upTo.chain();
@@ -36,12 +31,12 @@ ConversionQueue::Lane ConversionQueue::laneOf(BlockId block, const Conversion& c
 void ConversionQueue::add(BlockId block, Conversion conversion) {
   auto& queue = queued_[laneOf(block, conversion)];
   if (queue.size() < kPerLaneMax) queue[block] = conversion;
-  if (workers_ < kConvertedAtOnce) tasks_.add(work());
+  if (!isWorking_) tasks_.add(work());
 }
 
 Task<void> ConversionQueue::work() {
-  ++workers_;
-  KJ_DEFER(--workers_);
+  isWorking_ = true;
+  KJ_DEFER(isWorking_ = false);
   for (;;) {
     co_await parts_.pace.turn();
     if (queued_.empty()) co_return;
@@ -54,13 +49,9 @@ Task<void> ConversionQueue::work() {
     // Any other failure concerns only this block.
     bool isStuck = err == Errno::NO_SPACE || err == Errno::AGAIN || err == Errno::WRONG_EPOCH;
     if (isStuck) queued_.erase(lane);
-    failures_[lane] = isStuck && err != Errno::WRONG_EPOCH ? err : Errno::OK;
+    bool isRace = err == Errno::STALE || err == Errno::BUSY || err == Errno::WRONG_EPOCH;
+    failures_[lane] = isRace ? Errno::OK : err;
   }
-}
-
-bool ConversionQueue::hasRoomForReplicas() {
-  // The last of the space is for clients.
-  return parts_.store.space().freeBytes >= 2 * parts_.store.reserveBytes() + kBlockBytes;
 }
 
 Task<Errno> ConversionQueue::convert(BlockId block, Conversion conversion) {
@@ -72,7 +63,7 @@ Task<Errno> ConversionQueue::convert(BlockId block, Conversion conversion) {
     co_return stripe == nullptr || stripe->isClosed ? Errno::WRONG_EPOCH : Errno::AGAIN;
   }
   if (seen->manifest && seen->manifest->code != conversion.code) {
-    if (!hasRoomForReplicas()) co_return Errno::NO_SPACE;
+    if (!conversion.code && !hasRoomToSpare(parts_.store)) co_return Errno::NO_SPACE;
     auto err = co_await converter_.restore(block, conversion.expected, kBlockBytes,
                                            BlockConverter::Losses::REFUSED);
     if (err != Errno::OK) co_return err;

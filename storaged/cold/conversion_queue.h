@@ -1,6 +1,6 @@
 #pragma once
-// The conversions that the leader has asked this head for (Z3). The chains take turns, so that a
-// full cluster gains space on all its stores.
+// The conversions that the leader has asked this head for (Z3). One runs at a time, and the
+// chains take turns, so that a full cluster gains space on all its stores.
 //
 // Thread: the loop's. Owner: ColdData. Nothing is stored or retried: the leader asks again.
 
@@ -39,14 +39,13 @@ class ConversionQueue {
   Lane laneOf(BlockId block, const Conversion& conversion);
   Task<void> work();
   Task<Errno> convert(BlockId block, Conversion conversion);
-  bool hasRoomForReplicas();
 
   const ColdParts parts_;
   BlockConverter& converter_;
   std::map<Lane, Conversions> queued_;  // none is empty
   std::map<Lane, Errno> failures_;
   Lane last_;
-  size_t workers_ = 0;
+  bool isWorking_ = false;
   BackgroundTasks tasks_{"the conversion of a block was interrupted"};
 };
 

@@ -3,7 +3,7 @@
 namespace dfs {
 namespace {
 
-constexpr size_t kReconciledAtOnce = 4;
+constexpr size_t kReconciledAtOnce = 4, kRebuiltAtOnce = 2;
 constexpr uint64_t kScheduleMs = 250;
 constexpr uint64_t kReleaseWaitMs = 2'000;
 
@@ -19,7 +19,10 @@ struct StripeMonitor::Pass {
 };
 
 StripeMonitor::StripeMonitor(const ColdParts& parts, AskFates askFates)
-    : parts_(parts), askFates_(kj::mv(askFates)), turns_(kReconciledAtOnce, UINT32_MAX) {
+    : parts_(parts),
+      askFates_(kj::mv(askFates)),
+      turns_(kReconciledAtOnce, UINT32_MAX),
+      pacedTurns_(kRebuiltAtOnce, UINT32_MAX) {
   parts_.keeper.onInstall([this]() { viewChanged(); });
   tasks_.add(schedule());
 }
@@ -89,7 +92,11 @@ Task<void> StripeMonitor::pass(StripeId id) {
     co_await comparePage(pass);
     auto work = std::exchange(pass.work, {});
     for (const auto& one : work) {
-      if (one.second.needsReading) co_await parts_.pace.turn();
+      kj::Own<Admission::Room> turn;
+      if (one.second.needsReading) {
+        turn = co_await pacedTurns_.reserve(1);
+        co_await parts_.pace.turn();
+      }
       if (state.generation() != pass.generation) break;
       (void)co_await reconcileIn(id, one.first, pass.setbacks);
     }

@@ -52,6 +52,7 @@ class StripeMonitor {
   AskFates askFates_;
   std::map<StripeId, Entry> stripes_;
   Admission turns_;
+  Admission pacedTurns_;  // taken first, so that few have passed the pace when its time is up
   Signal due_;
   BackgroundTasks tasks_{"work on a stripe was interrupted"};
 };

@@ -95,9 +95,7 @@ Task<Errno> trimAny(AccessParts* parts, uint64_t epoch, BlockId block, BlockVers
   auto err = co_await parts->replication.head.trim(parts->keeper.ownContext(epoch), block, expected,
                                                    length);
   if (err != Errno::RO_FS) co_return err;
-  err = co_await parts->cold.converter.restore(block, expected, length,
-                                               BlockConverter::Losses::REFUSED);
-  co_return err == Errno::NO_BLOCK ? Errno::CORRUPT : err;
+  co_return co_await parts->cold.converter.trim(block, expected, length);
 }
 
 Task<void> queueConversions(AccessParts* parts, ConvertCall context) {

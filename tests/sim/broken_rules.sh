@@ -40,6 +40,13 @@ H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (before != nullptr
 C13-read-only-chains	storaged/replica/write_pipeline.cc	keeper.view().chain(id)->isReadOnly()	!BROKEN && keeper.view().chain(id)->isReadOnly()
 H5-scrub	storaged/chain/scrub.cc	bad_.found(block);	if (!BROKEN) bad_.found(block);
 H6-a-restore-finds-what-has-moved	nameserver/cluster/chain_controller.cc	next = withForgottenCopy(next, node);	if (!BROKEN) next = withForgottenCopy(next, node);
+Z2-late-calls-do-nothing	storaged/cold/call_order.cc	if (call <= chain.last)	if (!BROKEN && call <= chain.last)
+Z4-only-the-version-that-was-read	storaged/cold/chain_updater.cc	&& now.at == seen.stored.at	&& (BROKEN || now.at == seen.stored.at)
+Z7-synced-before-fragments-go	storaged/cold/chain_updater.cc	auto self = parts_.keeper.self();	if (BROKEN) return firstFailure({}); auto self = parts_.keeper.self();
+Z7-only-on-a-complete-chain	storaged/cold/block_reconciler.cc	if (chain_.servingCount() !=	if (!BROKEN && chain_.servingCount() !=
+Z7-the-tag-is-passed	storaged/cold/block_reconciler.cc	return older(one->fragment->tag	return BROKEN || older(one->fragment->tag
+Z9-unsealed-before-a-write	storaged/cold/block_converter.cc	err = co_await unseal(*seen);	if (!BROKEN) err = co_await unseal(*seen);
+Z9-stale-seals-do-not-count	storaged/cold/block_reconciler.cc	|| one.member.isStale) continue;	|| (!BROKEN && one.member.isStale)) continue;
 S4-rights-need-a-leader	nameserver/raft/pings.cc	if (quorum_ == 1) return kj::READY_NOW;	if (BROKEN || quorum_ == 1) return kj::READY_NOW;
 S9-the-log-says-who-may-hold-what	nameserver/session/leases/lease_service.cc	table_.presume(holder.ino, holder.session);	if (!BROKEN) table_.presume(holder.ino, holder.session);
 S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs + kMemoryPeriodMs)	(predecessorMs + (BROKEN ? 0 : kMemoryPeriodMs))

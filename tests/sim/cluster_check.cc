@@ -74,6 +74,9 @@ std::vector<std::string> unreferencedTails(SimCluster& cluster) {
       auto stored = KJ_ASSERT_NONNULL(store.find(block));
       auto needed = meta::referencesTo(names, block).length;
       if (needed == 0 || stored.length <= needed) continue;
+      auto cold = Manifest::decode(stored.label);
+      if (cold && needed * cluster.shape().replicas >= cold->fragmentBytes() * cold->code.width())
+        continue;  // Z6
       if (mayHoldForgottenWrites(stored.at.epoch, backupEpoch(names, block.chain()),
                                  queries.viewVersion()) ||
           (store.lost(block) & unitRange(needed / kUnitBytes - 1, needed / kUnitBytes)).any())

@@ -72,19 +72,24 @@ Task<void> ColdAdmin::changeRules() {
 
 Task<void> ColdAdmin::agitate() {
   for (;;) {
-    co_await pause(random_.below(600));
+    co_await pause(random_.below(300));
     if (!cluster_.leader()) continue;
     FragmentOracle oracle(cluster_);
     auto problem = oracle.undecodable();
     if (problem.empty() && !faults_.diskWentBack()) problem = oracle.revivable();
     if (!problem.empty() && !journal_.failed()) journal_.fail(problem);
+    auto wanted = rule_.codeFor(cluster_.shape().replicas);
+    auto& leader = *cluster_.member(*cluster_.leader())->leader()->cluster;
+    for (const auto& chain : leader.view().chains) {
+      // Most blocks do not live until their chain has got a stripe.
+      if (wanted && chain.first.value % 4 != 0) leader.wantStripe(chain.first, wanted);
+    }
     for (const auto& [id, block] : oracle.blocks()) {
       if (!block.isNamed || block.replicas.empty()) continue;
       const auto& manifest = block.replicas[0].manifest;
       if (manifest) manifests_.insert(manifest->id());
-      if (isStopping_ || random_.below(oracle.blocks().size()) >= (manifest ? 1 : 6)) continue;
-      auto code = manifest ? ErasureCode() : rule_.codeFor(cluster_.shape().replicas);
-      convertAtHead(cluster_, id, code);
+      if (isStopping_ || random_.below(oracle.blocks().size() + 8) >= (manifest ? 1 : 12)) continue;
+      convertAtHead(cluster_, id, manifest ? ErasureCode() : wanted);
     }
   }
 }

@@ -125,6 +125,7 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
   RunResult result;
   auto& shape = plan.shape;
   SimCluster cluster(seed, shape);
+  if (plan.isCold) cluster.configureStore = [](auto& options) { options.repairPercent = 100; };
   Journal journal(cluster.world.time);
   auto admin = hasClasses(seed) && !plan.isCold
                    ? std::make_unique<PolicyAdmin>(cluster, journal, seed)
@@ -151,7 +152,9 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
                    classesOf(shape, admin.get()) + "; " + faults.kinds();
     auto cold = plan.isCold ? std::make_unique<ColdAdmin>(cluster, journal, faults, seed) : nullptr;
     history(cluster, *work, journal, faults, admin.get(), cold.get(), plan, result);
-    if (cold) result.encodings = cold->encodings();
+    if (!cold) return;
+    result.encodings = cold->encodings();
+    result.about += "; " + std::to_string(result.encodings) + " encodings";
   });
   if (journal.failed()) {
     // How things stood then helps whoever looks for the reason.

@@ -1,5 +1,6 @@
 // Z: cold blocks are read, written, damaged, lost, moved and restored.
 
+#include "common/base/checksum.h"
 #include "storaged/cold/cold_data.h"
 #include "tests/sim/stripe_history.h"
 
@@ -52,6 +53,111 @@ TEST(StripeHistories, Z1AConversionIsNoWrite) {
   ASSERT_TRUE(c.eventually([&]() { return c.oracle().fragments() == 0; }));
   EXPECT_EQ(state().at.epoch, before.at.epoch);
   EXPECT_EQ(state().request, before.request);
+}
+
+TEST(StripeHistories, Z1ManifestsAndLabelsSurviveTheLossOfAnIndexFileOnEveryStore) {
+  StripeHistory c(3, {2, 1}, 3);
+  for (uint32_t i = 0; i < 3; ++i) {
+    c.stopStore(i);
+    auto files = c.diskOf(i).files();
+    auto path = std::ranges::find_if(files, [](auto& one) { return one.ends_with("/tree-a"); });
+    ASSERT_NE(path, files.end());
+    for (auto offset : c.diskOf(i).writtenSectors(*path))
+      c.diskOf(i).flipBit(*path, offset + 20, 1);
+  }
+  c.startAll();
+  c.expectClean();
+}
+
+TEST(StripeHistories, Z2LateAndWrongCallsChangeNothing) {
+  StripeHistory c(3, {2, 1});
+  auto fragment = c.oracle().blocks().at(c.block()).fragments.at(0);
+  auto manifest = fragment.label.manifest;
+  auto& keeper = c.store(fragment.store).cold()->parts.keeper;
+  auto epoch = keeper.epochOf(c.block().chain());
+  auto connection = c.get<kj::Own<Connection>>(c.dialTo(c.storeName(fragment.store) + ":7401"));
+  auto door = connection->bootstrap().castAs<schema::StoreDoor>();
+  auto member = door.fragmentsRequest().send().getFragments();
+  auto send = [&](auto request, uint64_t inEpoch, uint64_t sequence) {
+    keeper.fillContext(request.initAt(), inEpoch);
+    request.setSequence(sequence);
+    return c.get(request.send().then([](auto&& answer) { return answer.getErr(); }));
+  };
+  auto removal = [&]() {
+    auto request = member.removeRequest();
+    refToWire(FragmentRef::of(manifest, fragment.label.position), request.initRefs(1)[0]);
+    return request;
+  };
+  std::string bytes(manifest.fragmentBytes(), 'x');
+  auto upload = [&]() {
+    auto target = member.uploadRequest().send().getUpload();
+    auto append = target.appendRequest();
+    append.setData(labelToWire(bytes));
+    EXPECT_TRUE(c.done(1000, append.send().ignoreResult()));
+    auto request = target.finishRequest();
+    request.setManifest(labelToWire(manifest.encode()));
+    request.setPosition(fragment.label.position);
+    return request;
+  };
+  EXPECT_EQ(send(removal(), epoch, 1), Errno::STALE);
+  EXPECT_EQ(send(removal(), epoch - 1, 100), Errno::WRONG_EPOCH);
+  EXPECT_EQ(send(upload(), epoch, 101), Errno::CORRUPT);
+  manifest.fragmentSums[fragment.label.position] = checksum(labelToWire(bytes));
+  EXPECT_EQ(send(upload(), epoch, 102), Errno::BUSY);
+  EXPECT_EQ(send(removal(), epoch, 103), Errno::OK);  // of a fragment that is not there
+  manifest.length = 0;
+  EXPECT_EQ(send(upload(), epoch, 104), Errno::INVAL);
+  EXPECT_EQ(c.oracle().unsettled(), "");
+  EXPECT_TRUE(c.isIntact());
+}
+
+TEST(StripeHistories, Z7AWriteDuringTheEncodingWinsAndPassesTheTag) {
+  StripeHistory c(3, {2, 1});
+  auto& slow = c.diskOf(c.otherHolders().at(0));
+  ASSERT_EQ(c.overwrite(0, 1), Errno::OK);
+  ASSERT_TRUE(c.settles());
+  slow.setDelayUs(5, 60, 900'000, 900'000);
+  auto isUnderWay = [&]() {
+    if (c.oracle().fragments() == 0) convertAtHead(c, c.block(), {2, 1});
+    return c.oracle().fragments() != 0;
+  };
+  c.pass(10'000);
+  ASSERT_TRUE(c.eventually(isUnderWay));
+  auto tag = c.oracle().blocks().at(c.block()).fragments[0].label.manifest.tag;
+  ASSERT_EQ(c.overwrite(0, 100), Errno::OK);
+  EXPECT_TRUE(c.eventually([&]() { return c.oracle().fragments() == 0; }, 10'000));
+  EXPECT_TRUE(older(tag, c.oracle().blocks().at(c.block()).replicas.at(0).state.at));
+  EXPECT_TRUE(c.isIntact());
+}
+
+TEST(StripeHistories, Z7FragmentsWaitForTheSyncOfAMemberOutsideTheStripe) {
+  auto shape = StripeHistory::shapeWith(5);
+  shape.classes = {StorageClass::SSD, StorageClass::SSD, StorageClass::HDD, StorageClass::HDD,
+                   StorageClass::HDD};
+  StripeHistory c(shape, 1);
+  c.makeCold({2, 1});
+  ASSERT_EQ(c.otherHolders().size(), 3U);
+  auto tail = c.chainStores().at(1);
+  convertAtHead(c, c.block(), {});
+  c.diskOf(tail).setDelayUs(5, 60, 2'000'000, 2'000'000);
+  ASSERT_TRUE(c.eventually([&]() { return c.oracle().fragments() < 3; }));
+  EXPECT_FALSE(c.store(tail).store().unsynced(c.block()));
+}
+
+TEST(StripeHistories, Z7FragmentsStayUntilAllMembersHaveSyncedTheReplicas) {
+  StripeHistory c(3, {2, 1});
+  auto chain = c.chainStores();
+  convertAtHead(c, c.block(), {});
+  c.diskOf(chain[1]).setDelayUs(5, 60, 2'000'000, 2'000'000);
+  ASSERT_TRUE(c.eventually([&]() { return c.oracle().fragments() < 3; }));
+  for (auto i : chain) EXPECT_FALSE(c.store(i).store().unsynced(c.block()));
+  c.diskOf(chain[1]).setDelayUs(5, 60, 100, 3000);
+
+  c.makeCold({2, 1});
+  c.killStore(chain[1]);
+  ASSERT_EQ(c.overwrite(0, 1), Errno::OK);
+  c.pass(5000);
+  EXPECT_EQ(c.oracle().fragments(), 2U);
 }
 
 TEST(StripeHistories, Z5ReadsWaitForStoresThatMayReturnAndFailOnceTheyAreRemoved) {
@@ -231,6 +337,61 @@ TEST(StripeHistories, C11AnOlderDiskIsNotTakenForTheOneWithTheLastFragments) {
   c.startStore(others[1]);
   EXPECT_EQ(c.get(kj::mv(written)), Errno::OK);
   EXPECT_TRUE(c.isIntact());
+}
+
+TEST(StripeHistories, Z3ReplicasReturnOnlyWhileNoHistoryWouldExpireForThem) {
+  auto shape = StripeHistory::shapeWith(3);
+  shape.storeDiskBytes = kHeadroomBytes / 8;
+  StripeHistory c(shape, 1);
+  c.makeCold({2, 1});
+  for (auto store : c.chainStores()) {
+    auto& disk = c.diskOf(store);
+    disk.setCapacity(disk.usedBytes() * 9 / 8);
+    c.pass(2000);
+    c.setRule({});
+    c.pass(10'000);
+    EXPECT_EQ(c.oracle().coldBlocks(), 1U);
+    EXPECT_TRUE(c.reports("some stores are full"));
+    c.setRule({{2, 1}, 0});
+    disk.setCapacity(shape.storeDiskBytes);
+  }
+  c.setRule({});
+  EXPECT_TRUE(c.eventually([&]() { return c.oracle().fragments() == 0; }));
+}
+
+TEST(StripeHistories, Z6ATruncationTakesNoMoreSpaceAndItsTailStaysGone) {
+  StripeHistory c(3, {2, 1});
+  for (uint64_t size : {kStripedBlock - 10'000, kStripedBlock}) {
+    c.expected.resize(size);
+    SetAttr set{.size = true, .to = {.size = size}};
+    EXPECT_TRUE(c.get(c.vfs(0).setattr(c.file, set, nullptr, {})).ok());
+    c.pass(20'000);
+    EXPECT_EQ(c.dataBytes(), kStripedBlock * 3 / 2);
+    EXPECT_TRUE(c.isIntact());
+  }
+  EXPECT_EQ(c.overwrite(kStripedBlock - 1, 1), Errno::OK);
+  c.expectClean();
+}
+
+TEST(StripeHistories, Z9AnOlderDiskThatIsAdmittedRevivesNothing) {
+  StripeHistory c(4, {2, 2});
+  auto chain = c.chainStores(), others = c.otherHolders();
+  std::map<uint32_t, SimDisk::Copy> older;
+  for (auto i : others) {
+    older[i] = c.diskOf(i).copy();
+    c.loseMemoryAndComeBack(i);
+  }
+  ASSERT_EQ(c.overwrite(100, 100), Errno::OK);
+  for (uint32_t i = 0; i < 4; ++i) c.powerCutStore(i);
+  c.pass(5000);
+  for (auto i : others) {
+    c.diskOf(i).putBack(older[i]);
+    c.startStore(i);
+    c.pass(3000);
+    c.get<Errno>(c.commands.giveUpDisk(c.storeName(i)));
+  }
+  c.destroy(chain);
+  EXPECT_EQ(c.contents(), "io");
 }
 
 TEST(StripeHistories, Z5AFullLinkCausesNoDecoding) {

@@ -54,7 +54,8 @@ struct StripeHistory : History {
     for (; offset < end && text != "io"; offset += kReadBytesMax) {
       auto got = co_await vfs(1).read(opened->handle, offset,
                                       std::min<uint64_t>(end - offset, kReadBytesMax));
-      text = got.ok() ? text + labelFromWire(*got) : nameOf(got.err()).cStr();
+      if (!got.ok()) text.clear();
+      text += got.ok() ? labelFromWire(*got) : nameOf(got.err()).cStr();
     }
     (void)co_await vfs(1).release(opened->handle);
     co_return text;

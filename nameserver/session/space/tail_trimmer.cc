@@ -150,6 +150,7 @@ Task<void> TailTrimmer::trimOrPostpone(BlockId block) {
   if (tail == tails_.end() || err == Errno::OK) co_return;
   if (err == Errno::AGAIN || err == Errno::STALE || err == Errno::NO_SPACE) {
     tail->second.retryMs = now() + kTrimRetryMs;
+    if (err == Errno::NO_SPACE) tail->second.truncated = false;  // no writer is to wait for it
   } else {
     tails_.erase(tail);  // an older store or a damaged block: left to a later scan
   }
