@@ -1,12 +1,17 @@
 #pragma once
-// Conversions that take space stop before history would expire for them (Z3, P4). Thread: any.
+// Limits on the space that conversions take: no history is to expire for them (Z3, P4). Thread: any.
 
-#include <cstdint>
+#include "common/base/erasure_code.h"
 
 namespace dfs {
 
 constexpr bool isAboveConversionFloor(uint64_t freeBytes, uint64_t totalBytes) {  // of one store
   return freeBytes >= totalBytes / 8;
+}
+
+inline bool trimSavesSpace(ErasureCode code, uint32_t length, uint32_t kept, uint8_t replicas) {
+  // A cold block gets replicas when it is trimmed (Z6).
+  return !code || uint64_t{kept} * replicas * code.data < uint64_t{length} * code.width();
 }
 
 }  // namespace dfs

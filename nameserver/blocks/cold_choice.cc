@@ -32,11 +32,10 @@ ColdChoice chooseCold(const ColdDemand& demand, const StoredExtent& stored,
   for (auto& [directory, rule] : demand.rules) codes.insert(rule.codeFor(facts.replicas));
   auto choice = chooseForReplicas(codes, demand, stored.length, facts);
   if (!stored.code) return choice;
-  auto asksForMore = [&](ErasureCode code) {
-    return (code ? code.parity : facts.replicas - 1) > stored.code.parity;
-  };
-  if (codes.contains(stored.code) && std::ranges::none_of(codes, asksForMore))
-    return {ColdState::COLD};
+  auto asksForMore = [&](ErasureCode code) { return !code || code.parity > stored.code.parity; };
+  bool needsReplicas =
+      facts.replicas - 1 > stored.code.parity && std::ranges::any_of(codes, asksForMore);
+  if (codes.contains(stored.code) && !needsReplicas) return {ColdState::COLD};
   if (stored.isLost) return {ColdState::SKIPPED};  // its fragments may yet come back
   return choice.convertTo ? choice : ColdChoice{ColdState::RETURNING, ErasureCode()};
 }

@@ -139,7 +139,11 @@ ColdFacts ColdSelector::factsOf(ChainId id) {
   return {chain.replicas, isOnHardDisks, env_.clock.wallTime().sec};
 }
 
-bool ColdSelector::hasRoomForReplicas(ChainId id) {
+bool ColdSelector::hasRoom(ChainId id, ErasureCode from, ErasureCode to) {
+  const auto& chain = cluster_.view().chains.at(id);
+  if (!from) from = {1, static_cast<uint8_t>(chain.replicas - 1)};
+  if (to.data > 1 && to.width() * from.data <= from.width() * to.data)
+    return true;  // it does not grow
   if (!shortOfSpace_) {
     shortOfSpace_.emplace();
     for (auto& store : cluster_.nodes()) {
@@ -147,9 +151,10 @@ bool ColdSelector::hasRoomForReplicas(ChainId id) {
         shortOfSpace_->insert(store.id);
     }
   }
-  return std::ranges::none_of(cluster_.view().chains.at(id).members, [this](auto& member) {
-    return shortOfSpace_->contains(member.node);
-  });
+  auto isShort = [this](auto& member) { return shortOfSpace_->contains(member.node); };
+  if (!to) return std::ranges::none_of(chain.members, isShort);
+  const auto* stripe = chain.stripe(to);
+  return stripe == nullptr || std::ranges::none_of(stripe->members, isShort);
 }
 
 BlockTail ColdSelector::tailOf(const StoredExtent& stored) {
@@ -173,7 +178,8 @@ Task<void> ColdSelector::askHead(ChainId chain, std::vector<Candidate>& candidat
   auto above = std::exchange(pass.askedUpTo, candidates.back().stored.block);
   StoredExtents wanted;
   for (auto& one : candidates) {
-    if (one.choice.state == ColdState::RETURNING && !hasRoomForReplicas(chain)) {
+    if (auto to = one.choice.convertTo; to && !hasRoom(chain, one.stored.code, *to)) {
+      if (*to) pass.tally.codes.insert(*to);
       one.choice.convertTo.reset();
       pass.tally.obstacle = conversionObstacle(Errno::NO_SPACE);
     }

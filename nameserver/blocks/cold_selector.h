@@ -68,7 +68,7 @@ class ColdSelector final : public BlockVisitor {
   Task<void> askHead(ChainId chain, std::vector<Candidate>& candidates, Pass& pass);
 
   ColdFacts factsOf(ChainId id);
-  bool hasRoomForReplicas(ChainId id);
+  bool hasRoom(ChainId id, ErasureCode from, ErasureCode to);
   BlockTail tailOf(const StoredExtent& stored);
   void askBackIfQuiet(InodeId file, int64_t nowSec);
   static void count(const Candidate& block, uint8_t replicas, Pass& pass);

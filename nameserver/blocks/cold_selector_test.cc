@@ -131,7 +131,8 @@ struct ColdModel : ColdTree {
       if (!asked.empty() && !asked.contains(code)) code = {};
       int replicas = cluster.view().chains.at(BlockId(blockOf(ino)).chain()).replicas;
       for (auto other : asked) {
-        if ((other.data < 2 ? replicas - 1 : other.parity) > code.parity) code = {};
+        int failures = other.data < 2 ? replicas - 1 : other.parity;
+        if (std::min(failures, replicas - 1) > code.parity) code = {};
       }
       if (agree && !isInPlace) code = *asked.begin();
       ASSERT_EQ(codeOf(ino), code) << ino;
@@ -144,6 +145,15 @@ struct ColdModel : ColdTree {
 
   std::map<uint64_t, ErasureCode> rules, expected;  // by directory; by block
 };
+
+TEST(ColdSelector, ACopyUnderAStrongerCodeGetsReplicasOnlyIfTheySurviveMore) {
+  ColdDemand demand;
+  demand.rules = {{InodeId(1), {{4, 2}}}, {InodeId(2), {{4, 3}}}};
+  StoredExtent stored{.block = {}, .length = 1000, .code = {4, 2}};
+  EXPECT_EQ(chooseCold(demand, stored, {.replicas = 2}).state, ColdState::COLD);
+  EXPECT_EQ(chooseCold(demand, stored, {.replicas = 3}).state, ColdState::COLD);
+  EXPECT_EQ(chooseCold(demand, stored, {.replicas = 4}).state, ColdState::RETURNING);
+}
 
 TEST(ColdSelector, AgreesWithAModel) {
   for (uint64_t seed = 1; seed <= 6; ++seed) {

@@ -1,6 +1,7 @@
 #include "storaged/cold/block_converter.h"
 
 #include "common/base/shared_bytes.h"
+#include "common/cluster/conversion_floor.h"
 #include "storaged/coding/block_coder.h"
 
 namespace dfs {
@@ -127,7 +128,7 @@ Task<Errno> BlockConverter::trim(BlockId block, BlockVersion expected, uint32_t 
   auto manifest = manifestOf(parts_.store, block);
   const auto* chain = parts_.keeper.view().chain(block.chain());
   if (!manifest || chain == nullptr) co_return Errno::STALE;
-  if (length * chain->replicas >= manifest->fragmentBytes() * manifest->code.width())
+  if (!trimSavesSpace(manifest->code, manifest->length, length, chain->replicas))
     co_return Errno::OK;
   auto err = co_await restore(block, expected, length, Losses::REFUSED);
   co_return err == Errno::NO_BLOCK ? Errno::CORRUPT : err;

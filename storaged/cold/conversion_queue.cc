@@ -1,6 +1,16 @@
 #include "storaged/cold/conversion_queue.h"
 
+#include "common/cluster/conversion_floor.h"
+
 namespace dfs {
+namespace {
+
+bool hasRoomToSpare(BlockStore& store) {
+  auto space = store.space();
+  return isAboveConversionFloor(space.freeBytes, space.totalBytes);
+}
+
+}  // namespace
 
 Task<ConversionQueue::Answer> ConversionQueue::replace(IdRange range, Conversions wanted) {
   auto chain = range.upTo.chain();
@@ -10,6 +20,9 @@ Task<ConversionQueue::Answer> ConversionQueue::replace(IdRange range, Conversion
     at = queue.empty() ? queued_.erase(at) : std::next(at);
   }
   Answer answer;
+  auto stalled = stalled_[chain].block;
+  if (stalled > range.above && stalled <= range.upTo && !wanted.contains(stalled))
+    stalled_.erase(chain);
   for (const auto& entry : wanted) {
     bool suits = co_await converter_.isSuitable(entry.first);
     if (!suits && entry.second.code) {
@@ -62,7 +75,14 @@ Task<Errno> ConversionQueue::convert(BlockId block, Conversion conversion) {
     const auto* stripe = parts_.keeper.stripe(id);
     co_return stripe == nullptr || stripe->isClosed ? Errno::WRONG_EPOCH : Errno::AGAIN;
   }
-  if (seen->manifest && seen->manifest->code != conversion.code) {
+  bool restores = seen->manifest && seen->manifest->code != conversion.code;
+  if (restores && conversion.code) {
+    auto stalled = stalled_[block.chain()];
+    bool isWaiting = false;
+    if (stalled.err != Errno::OK) isWaiting = co_await converter_.isSuitable(stalled.block);
+    if (isWaiting && !manifestOf(parts_.store, stalled.block)) co_return stalled.err;
+  }
+  if (restores) {
     if (!conversion.code && !hasRoomToSpare(parts_.store)) co_return Errno::NO_SPACE;
     auto err = co_await converter_.restore(block, conversion.expected, kBlockBytes,
                                            BlockConverter::Losses::REFUSED);
@@ -70,7 +90,10 @@ Task<Errno> ConversionQueue::convert(BlockId block, Conversion conversion) {
     conversion.expected = following(conversion.expected);
   }
   if (!conversion.code) co_return Errno::OK;
-  co_return co_await converter_.encode(block, conversion.expected, conversion.code);
+  auto err = co_await converter_.encode(block, conversion.expected, conversion.code);
+  if (restores && (err == Errno::NO_SPACE || err == Errno::AGAIN))
+    stalled_[block.chain()] = {block, err};
+  co_return err;
 }
 
 }  // namespace dfs

@@ -1,7 +1,6 @@
 #include "storaged/cold/fragment_store.h"
 
 #include "common/base/checksum.h"
-#include "common/cluster/conversion_floor.h"
 #include "storaged/chain/strays.h"
 #include "storaged/replica/replica_client.h"
 
@@ -12,11 +11,6 @@ constexpr uint32_t kFragmentsPerPage = 1024;
 constexpr uint64_t kLoanShareOfReserve = 4;
 
 }  // namespace
-
-bool hasRoomToSpare(BlockStore& store) {
-  auto space = store.space();
-  return isAboveConversionFloor(space.freeBytes, space.totalBytes);
-}
 
 Task<void> FragmentStore::load() {
   IdRange keys{kLastBlock};
@@ -128,7 +122,6 @@ Task<Errno> FragmentStore::put(FragmentLabel label, Bytes data) {
 
   // A new encoding, which comes unsealed, is about to free more than it takes.
   bool freesSpace = label.sealedIn == 0 && manifest.code.data > 1;
-  if (label.sealedIn == 0 && !freesSpace && !hasRoomToSpare(store_)) co_return Errno::NO_SPACE;
   InstallOptions options{label.encode(),
                          freesSpace ? store_.reserveBytes() / kLoanShareOfReserve : 0};
   auto opened = co_await store_.install(key, data.size(), options);

@@ -13,9 +13,6 @@
 
 namespace dfs {
 
-bool hasRoomToSpare(BlockStore& store);
-// For a conversion that saves no space here: it must not make history expire (P4).
-
 class FragmentStore {
  public:
   FragmentStore(Clock& clock, BlockStore& store, UpdateLocks& locks, BadBlocks& bad)

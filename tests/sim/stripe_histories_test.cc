@@ -359,6 +359,31 @@ TEST(StripeHistories, Z3ReplicasReturnOnlyWhileNoHistoryWouldExpireForThem) {
   EXPECT_TRUE(c.eventually([&]() { return c.oracle().fragments() == 0; }));
 }
 
+TEST(StripeHistories, Z3AChangeOfCodeThatCannotFinishLeavesTheOtherBlocksCold) {
+  for (ErasureCode code : {ErasureCode{3, 1}, {2, 2}}) {  // takes less space, and more
+    auto shape = StripeHistory::shapeWith(6);
+    shape.storeDiskBytes = kHeadroomBytes / 8;
+    shape.classes.assign(6, StorageClass::HDD);
+    shape.classes[0] = shape.classes[1] = StorageClass::SSD;
+    StripeHistory c(shape, 1);
+    auto fast = StoragePolicy{StorageClass::SSD};
+    ASSERT_EQ(c.get(c.vfs(0).policies().set(kRootInode, fast, std::nullopt, {})), Errno::OK);
+    for (int i = 1; i < 64; ++i)
+      ASSERT_EQ(c.overwrite(c.expected.size(), kStripedBlock), Errno::OK);
+    std::set<ChainId> chains;
+    for (auto& row : c.blocksOf(c.file)) chains.insert(row.block.chain());
+    c.makeCold({2, 1});
+    c.setRule({code, 0});
+    ASSERT_TRUE(c.eventually([&]() { return c.oracle().fragments() > size_t{64} * 3; }));
+    c.diskOf(5).setCapacity(c.diskOf(5).usedBytes());
+    c.pass(60'000);
+    EXPECT_GE(c.oracle().coldBlocks() + chains.size(), 64U);
+    c.diskOf(5).setCapacity(shape.storeDiskBytes);
+    EXPECT_TRUE(c.eventually([&]() { return c.oracle().fragments() == size_t{64} * 4; }));
+    EXPECT_TRUE(c.isIntact());
+  }
+}
+
 TEST(StripeHistories, Z6ATruncationTakesNoMoreSpaceAndItsTailStaysGone) {
   StripeHistory c(3, {2, 1});
   for (uint64_t size : {kStripedBlock - 10'000, kStripedBlock}) {

@@ -1,6 +1,7 @@
 #include "tools/fsck/problems.h"
 
 #include "common/base/checksum.h"
+#include "common/cluster/conversion_floor.h"
 #include "common/cluster/moment.h"
 #include "tools/fsck/cold_blocks.h"
 #include "tools/rescue/changed_files.h"
@@ -145,7 +146,8 @@ std::set<BlockId> findKeptTails(const Picture& picture, Problems& problems) {
     auto chain = picture.view.chain(block.chain());
     if (chain == nullptr) continue;
     auto copies = copiesOf(picture, block, *chain);
-    if (copies.longest > needed &&
+    auto code = copies.manifest ? copies.manifest->code : ErasureCode();
+    if (copies.longest > needed && trimSavesSpace(code, copies.longest, needed, chain->replicas) &&
         mayHoldForgottenWrites(copies.epoch, used->backupEpoch, picture.view.version))
       kept.insert(block);
   }

@@ -1,5 +1,6 @@
 #include "nameserver/session/space/tail_trimmer.h"
 
+#include "common/cluster/conversion_floor.h"
 #include "nameserver/blocks/chain_class.h"
 #include "nameserver/meta/block_references.h"
 
@@ -14,6 +15,12 @@ constexpr uint64_t kTrimRetryMs = 2'000;
 constexpr uint64_t kTrimReportedMs = 2'000;
 constexpr uint64_t kHolderSilentMs = 3'000;
 constexpr uint64_t kTailsUrgentShare = 6;  // of the space is free: before history expires (P4)
+
+bool isWorthTrimming(const View& view, const StoredExtent& stored, uint32_t kept) {
+  const auto* chain = view.chain(stored.block.chain());
+  return kept < stored.length &&
+         (chain == nullptr || trimSavesSpace(stored.code, stored.length, kept, chain->replicas));
+}
 
 }  // namespace
 
@@ -75,7 +82,8 @@ kj::Promise<void> TailTrimmer::visit(const ScanPage& page) {
       return unitsTouched(0, use.end) * kUnitBytes >= stored.length;
     };
     if (std::ranges::any_of(block.uses, usesAll)) continue;
-    if (meta::referencesTo(store, block.id, stored.length).length < stored.length &&
+    auto referenced = meta::referencesTo(store, block.id, stored.length).length;
+    if (isWorthTrimming(cluster_.view(), stored, referenced) &&
         !mayHoldForgottenWrites(stored.epoch, backupEpoch(store, page.chain),
                                 cluster_.view().version))
       add(block.id, stored.length, false);
@@ -161,7 +169,7 @@ Task<Errno> TailTrimmer::trim(BlockId block) {
   if (!guarded.ok()) co_return guarded.err();
   auto target = guarded->stored;
   auto referenced = guarded->referenced;
-  if (referenced != 0 && referenced < target.length) {
+  if (referenced != 0 && isWorthTrimming(cluster_.view(), target, referenced)) {
     auto freed = std::exchange(target.length, referenced) - referenced;
     auto err = co_await trimBlock(env_, cluster_, guarded->head, target);
     if (err != Errno::OK) co_return err;
