@@ -125,7 +125,7 @@ struct Watched : MixedHistory {
   void createWithFormat(uint32_t format) {
     configureName = [](uint32_t, NameServerOptions& options) { options.newestFormat = false; };
     create();
-    auto command = newCommand(member(0)->replicator().clock().wallTime());
+    auto command = dfs::newCommand(member(0)->replicator().clock().wallTime());
     command->getRoot<schema::Command>().getDo().setRaiseFormat(format);
     ASSERT_TRUE(done(10'000, member(0)->replicator().propose(kj::mv(command)).ignoreResult()));
     ASSERT_EQ(KJ_ASSERT_NONNULL(member(0)->queries().cluster()).format, format);

@@ -5,8 +5,11 @@
 . "$here/lib/cold.sh"
 up_machines 7 --closed --classes hdd,hdd,hdd,hdd,hdd,hdd,ssd --replicas 3 --mounts 2
 cd "$M1"
-"$DFS" keep . --min-age 0s > /dev/null
-create 3 wide/{a,b,c,d,deleted} narrow/{a,b,c,d} tier/a
+"$DFS" keep . --days 0 > /dev/null
+create_on_ssd() { rm -f tier/a && create 3 tier/a && [[ $(placed tier/a) = *ssd* ]]; } # a block that is on hard disks already stays there
+until_true 60 create_on_ssd || fail "no block gets a replica on the SSD"
+"$DFS" keep . --days 7 --min-age 0s > /dev/null
+create 3 wide/{a,b,c,d,deleted} narrow/{a,b,c,d}
 create 9 wide/large
 ends_with 1 'needs stores on 11 hosts' "$DFS" policy set wide --cold 8+3 --yes
 policy set wide --cold 4+2 --after 0 --yes
