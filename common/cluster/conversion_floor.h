@@ -1,7 +1,7 @@
 #pragma once
 // Limits on the space that conversions take: no history is to expire for them (Z3, P4). Thread: any.
 
-#include "common/base/erasure_code.h"
+#include "common/cluster/fragment_size.h"
 
 namespace dfs {
 
@@ -11,7 +11,7 @@ constexpr bool isAboveConversionFloor(uint64_t freeBytes, uint64_t totalBytes) {
 
 inline bool trimSavesSpace(ErasureCode code, uint32_t length, uint32_t kept, uint8_t replicas) {
   // A cold block gets replicas when it is trimmed (Z6).
-  return !code || uint64_t{kept} * replicas * code.data < uint64_t{length} * code.width();
+  return !code || kept * replicas < fragmentBytesOf(length, code) * code.width();
 }
 
 }  // namespace dfs

@@ -7,7 +7,7 @@
 //
 // Thread: any; values.
 
-#include "common/base/erasure_code.h"
+#include "common/cluster/fragment_size.h"
 #include "storaged/block/block_store.h"
 
 #include <optional>
@@ -15,8 +15,6 @@
 namespace dfs {
 
 struct Manifest {
-  static constexpr uint32_t kChunksMax = 64;
-
   BlockId block;
   ErasureCode code;
   BlockVersion tag;  // that the block has when it becomes cold
@@ -25,11 +23,9 @@ struct Manifest {
   std::vector<uint64_t> chunkSums = {};
   std::vector<uint64_t> fragmentSums = {};  // by position
 
-  uint32_t chunkBytes() const {
-    return (unitsUpTo(length) + kChunksMax - 1) / kChunksMax * kUnitBytes;
-  }
-  uint32_t chunks() const { return (length + chunkBytes() - 1) / chunkBytes(); }
-  uint32_t fragmentBytes() const { return (chunks() + code.data - 1) / code.data * chunkBytes(); }
+  uint32_t chunkBytes() const { return chunkBytesOf(length); }
+  uint32_t chunks() const { return chunksOf(length); }
+  uint32_t fragmentBytes() const { return fragmentBytesOf(length, code); }
 
   std::string encode() const;
   static std::optional<Manifest> decode(const std::string& label);  // none: it is malformed

@@ -16,6 +16,11 @@ TEST(Simulator, ColdDataHoldsUnderFaults) {
   runSeeds(runColdSeed);
 }
 
+TEST(Simulator, ATrimCountsThePaddingOfFragments) {
+  quietLog();
+  for (const auto& failure : runColdSeed(92).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SeedsEncodeBlocks) {
   quietLog();
   EXPECT_GE(runColdSeed(1).encodings + runColdSeed(2).encodings, 40U);
