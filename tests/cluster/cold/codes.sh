@@ -61,6 +61,7 @@ ask node drain "$store" --yes > /dev/null
 is_drained() { ask node ls "$store" --json | jq -e '.stores[0].duty == "drained"' > /dev/null; }
 until_true 120 is_drained || fail "$(ask node ls)"
 ask node remove "$store" --yes > /dev/null
+rm -r "$ROOT/c/$store/segments" # it ends at once, perhaps before it has deleted the replicas that have moved
 diff -r "$ROOT/before" "$M2/wide/.snap/before"
 
 say "replicas return, and then all space"
