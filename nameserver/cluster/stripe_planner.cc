@@ -143,7 +143,9 @@ class StripePlanner {
   // --- stripes come and go
 
   void openOrClose(PlannedStripe& s) {
-    bool isUseless = s.state.isEmpty && !keepsAllTargets(s);
+    // Closing voids the report that showed it empty, so it stays closed until the next one.
+    bool mayBeEmpty = s.state.isEmpty || (s.next.isClosed && !s.state.isChecked());
+    bool isUseless = mayBeEmpty && !keepsAllTargets(s);
     if (wishes_.wanted.contains(s.id()) && !isUseless) {
       s.next.isClosed = false;
     } else if (isProvenEmpty(s.state) && (wishes_.areComplete || isUseless || s.next.isClosed)) {

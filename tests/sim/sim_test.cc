@@ -21,6 +21,11 @@ TEST(Simulator, ATrimCountsThePaddingOfFragments) {
   for (const auto& failure : runColdSeed(92).failures) ADD_FAILURE() << failure;
 }
 
+TEST(Simulator, AWantedStripeWithOnlyALostMemberIsReplaced) {
+  quietLog();
+  for (const auto& failure : runColdSeed(153).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SeedsEncodeBlocks) {
   quietLog();
   EXPECT_GE(runColdSeed(1).encodings + runColdSeed(2).encodings, 40U);
