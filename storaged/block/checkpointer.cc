@@ -5,6 +5,7 @@ namespace {
 
 constexpr uint64_t kLookEveryMs = 500;
 constexpr uint64_t kCheckpointEveryMs = 30'000;  // while there is something to do
+constexpr uint64_t kFreeEveryMs = 10'000;        // while any space waits for one
 constexpr uint64_t kFreeSoonBytes = 1 << 20;
 
 }  // namespace
@@ -14,7 +15,8 @@ Task<void> Checkpointer::run() {
   for (auto lastMs = clock.bootMs(); !closing_ && !parts_.health.failed();) {
     if (parts_.allocator.droppedBytes() >= kFreeSoonBytes) parts_.checkpoint.soon();
     bool hasWork = parts_.index.isDirty() || parts_.allocator.hasDropped();
-    if (parts_.checkpoint.isDue() || (hasWork && clock.bootMs() >= lastMs + kCheckpointEveryMs)) {
+    auto periodMs = parts_.allocator.hasDropped() ? kFreeEveryMs : kCheckpointEveryMs;
+    if (parts_.checkpoint.isDue() || (hasWork && clock.bootMs() >= lastMs + periodMs)) {
       auto err = co_await checkpoint();
       progressed_.wake();
       lastMs = clock.bootMs();

@@ -42,6 +42,17 @@ TEST(StripeHistories, Z4FullBlocksTakeTheirCodesSpaceAndGiveItBack) {
   }
 }
 
+TEST(StripeHistories, Z7SmallFragmentsReturnTheirSpaceInTimeAfterARecentCheckpoint) {
+  StripeHistory c(3, {2, 1}, 2);
+  c.pass(60'000);
+  for (uint64_t size : {kStripedBlock, 0U}) {  // the first deletion causes that checkpoint
+    SetAttr set{.size = true, .to = {.size = size}};
+    EXPECT_TRUE(c.get(c.vfs(0).setattr(c.file, set, nullptr, {})).ok());
+    c.pass(4000);
+  }
+  EXPECT_TRUE(c.eventually([&]() { return c.dataBytes() == 0; }, 26'000)) << c.dataBytes();
+}
+
 TEST(StripeHistories, Z1AConversionIsNoWrite) {
   StripeHistory c(StripeHistory::shapeWith(3), 1);
   auto state = [&]() {
@@ -261,6 +272,22 @@ TEST(StripeHistories, Z8LostAndDrainedStoresAreReplaced) {
   EXPECT_TRUE(c.settles()) << c.oracle().unsettled();
   c.startStore(0);  // with fragments that others have now
   c.expectClean();
+}
+
+TEST(StripeHistories, Z8HealingUsesTheRoomThatConversionsLeave) {
+  auto shape = StripeHistory::shapeWith(4);
+  shape.storeDiskBytes = kHeadroomBytes / 8;
+  StripeHistory c(shape, 1);
+  c.makeCold({2, 1});
+  for (uint32_t i = 0; i < 4; ++i) {
+    auto other = c.diskOf(i).open("/other");
+    auto filler = c.get(other->open("filler", OpenMode::CREATE));
+    auto bytes = shape.storeDiskBytes / 100 * 88 - c.diskOf(i).usedBytes();
+    ASSERT_EQ(c.get((*filler)->allocate(0, bytes)), Errno::OK);
+  }
+  c.pass(2000);
+  c.killStore(c.otherHolders().at(0));
+  EXPECT_TRUE(c.settles()) << c.oracle().unsettled();
 }
 
 TEST(StripeHistories, Z7AStoreThatWasAwayDeletesWhatWasFreedOrOverwritten) {

@@ -72,6 +72,6 @@ await_consistent
 snapshot rm wide before --yes
 "$DFS" keep . --days 0 > /dev/null
 rm -r wide narrow tier
-await_space 60 256
+await_space 30 256
 cd /
 await_consistent
