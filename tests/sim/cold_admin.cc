@@ -61,11 +61,13 @@ Task<void> ColdAdmin::changeRules() {
   co_await vfs_->attach();
   while (!isStopping_) {
     auto rule = rule_ && random_.chance(20) ? ColdRule() : ColdRule{randomCode(), 0};
+    while (faults_.clientsMissAnswers()) co_await pause(1000);
     (void)co_await setRule(rule);
     for (auto left = random_.below(rule_ ? 40 : 5) + 1; left != 0 && !isStopping_; --left)
       co_await pause(1000);
   }
   ColdRule last{rule_.code, rule_ ? kColdAfterSecDefault : 0};
+  while (faults_.clientsMissAnswers()) co_await pause(1000);
   (void)co_await setRule(last);
   co_await vfs_->detach();
 }

@@ -305,6 +305,7 @@ void Faults::loseAnswers() {
   };
   troubled();
   for (auto& to : deaf) cluster_.world.network.cut(from, to);
+  if (names) answeredAgainNs_ = cluster_.world.time.nowNs() + (ms + downMs + 3000) * 1'000'000;
   later(ms, [this, from, deaf, names, store, kill, troubled, downMs]() {
     troubled();
     if (kill) names ? cluster_.killNames() : cluster_.killStore(store);

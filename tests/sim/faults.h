@@ -20,6 +20,8 @@ class Faults {
   void rage(uint64_t ms);  // faults come and go for so long
   void heal();             // everything runs, nothing is cut, full, slow or drained
   std::string kinds() const;
+  bool clientsMissAnswers() const { return cluster_.world.time.nowNs() < answeredAgainNs_; }
+  // Of the name server. Two such faults in a row outlast a session's period, so a recall would evict.
   bool diskWentBack() const { return diskWentBack_; }  // of a store, to an earlier state
 
  private:
@@ -88,6 +90,7 @@ class Faults {
   bool diskWentBack_ = false;
   bool hasSingleReplicas_ = false;
   uint64_t namesJudgeNs_ = 0;  // from then on the name server takes silent stores for gone
+  uint64_t answeredAgainNs_ = 0;
   uint64_t movedOnNs_ = 0;     // by then chains have left a store that lost its memory
   std::multimap<uint64_t, Step> due_;
   std::map<uint32_t, uint64_t> troubledNs_;  // when a store was last not all right

@@ -26,6 +26,11 @@ TEST(Simulator, AWantedStripeWithOnlyALostMemberIsReplaced) {
   for (const auto& failure : runColdSeed(153).failures) ADD_FAILURE() << failure;
 }
 
+TEST(Simulator, ColdRulesWaitForAClientThatIsCutOffTwiceInARow) {
+  quietLog();
+  for (const auto& failure : runColdSeed(232).failures) ADD_FAILURE() << failure;
+}
+
 TEST(Simulator, SeedsEncodeBlocks) {
   quietLog();
   EXPECT_GE(runColdSeed(1).encodings + runColdSeed(2).encodings, 40U);
