@@ -386,8 +386,22 @@ class Policies(CsiTest):
         for name, replicas in ('single', 1), ('clone', 2), ('restored', 2), ('back', 1):
             self.assertEqual((replicas_of(VOLUMES / name / 'file'), contents(name)), ({replicas}, contents('single')), name)
 
+    def test_cold_data_moves_to_the_hard_disk(self):
+        parameters = {'replicas': '1', 'class': 'ssd', 'cold': 'hdd', 'after': '0'}
+        for _ in range(2):
+            create('a', parameters=parameters)
+        for other in {'cold': 'off'}, {'after': '7d'}:
+            self.expect('ALREADY_EXISTS', create, 'a', parameters=parameters | other)
+        for bad in {'cold': '9+1'}, {'cold': ''}, {'cold': 'hdd', 'after': 'soon'}, {'after': '7d'}:
+            self.expect('INVALID_ARGUMENT', create, 'b', parameters=bad)
+        (VOLUMES / 'a/file').write_bytes(os.urandom(MIB))
+        dfs('sync', VOLUMES)
+        dfs('policy', 'wait', VOLUMES / 'a', '--timeout', '2m')
+        block, = json.loads(dfs('where', '--json', VOLUMES / 'a/file'))['blocks']
+        self.assertEqual([fragment['store'] for fragment in block['cold']['fragments']], ['store2'])
+
     def test_what_the_stores_cannot_meet_is_refused(self):
-        for parameters in {'replicas': '3'}, {'class': 'ssd'}:
+        for parameters in {'replicas': '3'}, {'class': 'ssd'}, {'cold': '2+1'}:
             self.expect('RESOURCE_EXHAUSTED', create, 'a', parameters=parameters)
             self.assertEqual(controller.GetCapacity(parameters=parameters).available_capacity, 0)
         self.assertEqual(volume_ids(), [])

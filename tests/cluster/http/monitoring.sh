@@ -20,6 +20,7 @@ sed -n 's/.*runbook_url: //p' $rules | while IFS='#' read -r file anchor; do
 done
 mkdir "$M1/mirror"
 "$DFS" quota set "$D" 1G > /dev/null
+"$DFS" policy set "$D" --cold hdd --yes > /dev/null
 "$DFS" mirror demote "$M1/mirror" --no-timer
 "$DFS" snapshot run "$M1/home" --overdue 1d -- true
 exports() { grep -q "^$1" <<< "$(status_page -f "http://$(of_leader http)/metrics" "$URL/.dfs/metrics")"; }
