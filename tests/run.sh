@@ -55,7 +55,7 @@ unit_tests() { # PRESET: every test program of that build but the simulator's lo
 simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of each kind, in pieces
   # Large pages that are never given back make it a sixth faster: it fills and drops much memory.
   local memory=thp:always,dirty_decay_ms:-1,oversize_threshold:0
-  local pieces piece kind first each=$(($2 < 75 ? $2 : 75))
+  local pieces piece kind seeds first each=$(($2 < 75 ? $2 : 75))
   local program="MALLOC_CONF=$memory timeout 2400 build/$1/tests/dfs_sim_test --gtest_brief=1"
   local left_out='Simulator.*UnderFaults'
   [ "$1" != asan ] || left_out='Simulator.*' # whole seeds by name: the release build runs them ten times as fast
@@ -65,13 +65,14 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of each ki
       printf '%s simulator, histories %s\tGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s %s --gtest_filter=-%s\n' \
         "$1" $((piece + 1)) "$pieces" "$piece" "$program" "$left_out"
     done
-    for kind in Promises Group Pages Replays; do
-      for ((first = 1; first <= $2; first += each)); do
+    for kind in Promises Group Pages Replays Cold; do
+      seeds=$2
+      [ $kind != Cold ] || seeds=$((($2 + 3) / 4)) # each takes several times as long
+      for ((first = 1; first <= seeds; first += each)); do
         printf '%s simulator, %s seeds from %s\tDFS_SIM_FIRST=%s DFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.%s*\n' \
-          "$1" "${kind,}" "$first" "$first" $((first + each > $2 ? $2 - first + 1 : each)) "$program" "$kind"
+          "$1" "${kind,}" "$first" "$first" $((first + each > seeds ? seeds - first + 1 : each)) "$program" "$kind"
       done
     done
-    printf '%s simulator, cold seeds\tDFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.Cold*\n' "$1" $((($2 + 3) / 4)) "$program"
   } > "build/$1.tests"
   side_by_side < "build/$1.tests"
 }
