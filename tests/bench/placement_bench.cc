@@ -1,9 +1,12 @@
-// placement_bench [DISKS [hybrid]]: a real name server in virtual time, and stores that only speak the
+// placement_bench [DISKS [hybrid|cold]]: a real name server in virtual time, and stores that only speak the
 // registry's protocol. For each phase it prints the leader's longest step: the CPU time between two
 // polls of the event loop. That includes the stores' own work, which is small.
 // hybrid: every fifth disk becomes an SSD while the cluster is half full, so that all chains get a class.
+// cold: all chains get a stripe of 4+2 instead, and the stores report fragments.
 
 #include "tests/sim/sim_cluster.h"
+
+#include "common/cluster/versions.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -16,6 +19,7 @@ namespace {
 
 constexpr uint64_t kDiskBytes = 8'000'000'000'000;
 constexpr uint64_t kResyncMs = 2'000;
+constexpr ErasureCode kCode{4, 2};
 
 double cpuMs() {
   return 1000.0 * static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
@@ -47,15 +51,18 @@ class ModelStore {
   struct Place {
     uint64_t epoch, syncedAtMs;
     MemberState state;
+    bool isHead, hasStripe = false;
   };
 
+  uint64_t fragmentBytes() const { return chainBytes_ / 4 / kCode.data; }
   uint64_t nowMs() const { return cluster_.world.time.nowNs() / 1'000'000; }
   kj::Promise<void> sleep(uint64_t us) {
     return cluster_.world.time.timer.afterDelay(us * kj::MICROSECONDS);
   }
   void fill(schema::Space::Builder space) const {
     space.setTotal(kDiskBytes);
-    space.setFree(kDiskBytes - std::min(kDiskBytes, places() * chainBytes_));
+    auto used = places() * chainBytes_ + fragments_.size() * fragmentBytes();
+    space.setFree(kDiskBytes - std::min(kDiskBytes, used));
   }
 
   Task<void> run() {
@@ -72,6 +79,8 @@ class ModelStore {
                       .zone = std::to_string(zone())},
              request.initNode());
       fill(request.initSpace());
+      request.setVersion(kRegistryVersion);
+      toWire(fragments_, request.initFragments(fragments_.size()));
       request.setControl(kj::heap<SilentControl>());
       auto answer = co_await request.send();
       if (answer.getErr() != Errno::OK) continue;
@@ -87,6 +96,7 @@ class ModelStore {
       request.setKnown(known);
       request.setBase(version_);
       request.setAcceptsDelta(true);
+      request.setNode(id);
       auto answer = co_await request.send();
       co_await sleep(100 + cluster_.world.random.below(1000));
       version_ = answer.getView().getVersion();
@@ -95,16 +105,41 @@ class ModelStore {
         chains_.erase(chain.getId());
         for (auto member : chain.getMembers()) {
           if (member.getNode() != id) continue;
-          chains_[chain.getId()] = {chain.getEpoch(), nowMs() + kResyncMs, member.getState()};
+          chains_[chain.getId()] = {chain.getEpoch(), nowMs() + kResyncMs, member.getState(),
+                                    fromWire(chain).head().orDefault(NodeId()) == NodeId(id)};
           resyncs +=
               member.getState() == MemberState::SYNCING && fromWire(chain).servingCount() < 2;
         }
       }
+      for (auto stripe : answer.getView().getStripes()) see(stripe, NodeId(id));
     }
   }
 
+  void see(schema::Stripe::Reader listed, NodeId self) {  // fragments move at once
+    auto stripe = fromWire(listed);
+    for (uint8_t position = 0; position < kCode.width(); ++position) {
+      StripePosition place{{ChainId(listed.getChain()), kCode}, position};
+      fragments_.erase(place);
+      if (stripe.target(position) == self) fragments_[place] = fragmentBytes();
+    }
+    if (chains_.contains(listed.getChain())) chains_[listed.getChain()].hasStripe = true;
+  }
+
+  StripeReports stripeReports() const {
+    StripeReports reports;
+    for (const auto& [chain, place] : chains_) {
+      if (!place.isHead || !place.hasStripe) continue;
+      auto& report = reports[{ChainId(chain), kCode}] = {place.epoch};
+      if (place.syncedAtMs >= nowMs()) continue;
+      report.isChecked = report.hasManifests = report.isClean = true;
+      report.complete = (1U << kCode.width()) - 1;
+    }
+    return reports;
+  }
+
   Task<void> beat(schema::Registration::Client registration) {
-    for (std::map<uint32_t, uint64_t> told;;) {
+    StripeReports stripesTold;
+    for (std::pair<std::map<uint32_t, uint64_t>, FragmentBytes> told;;) {
       auto request = registration.beatRequest();
       request.setViewInstalled(version_);
       request.setViewSettled(version_);
@@ -120,8 +155,12 @@ class ModelStore {
         asks[i].setChain(chain);
         asks[i++].setEpoch(epoch);
       }
-      if (std::exchange(told, held) != held) {
-        auto list = request.initReport().initHeld(held.size());
+      if (auto stripes = stripeReports(); std::exchange(stripesTold, stripes) != stripes)
+        toWire(stripes, request.getReport().initStripes(stripes.size()));
+      if (told.first != held || told.second != fragments_) {
+        told = {held, fragments_};
+        toWire(fragments_, request.getReport().initFragments(fragments_.size()));
+        auto list = request.getReport().initHeld(held.size());
         for (uint32_t i = 0; auto [chain, bytes] : held) {
           list[i].setChain(chain);
           list[i++].setBytes(bytes);
@@ -138,6 +177,7 @@ class ModelStore {
   const uint64_t& chainBytes_;
   uint64_t incarnation_ = 0, version_ = 0;
   std::map<uint32_t, Place> chains_;
+  FragmentBytes fragments_;
   kj::Promise<void> running_ = nullptr;
 };
 
@@ -149,13 +189,14 @@ class PlacementBench {
     while (stores_.size() < disks) addStore();
   }
 
-  void run(bool isHybrid) {
+  void run(std::string_view kind) {
     phase("all join", 15);
     chainBytes_ = kDiskBytes / 4 * stores_.size() / leader().view().chains.size();
     phase("half full, at rest", 2);
     cluster_.startClient(0);
     phase("a session begins", 1);
-    if (isHybrid) makeHybrid();
+    if (kind == "hybrid") makeHybrid();
+    if (kind == "cold") makeStripes();
     requests();
     stores_[17].stop();
     addStore();
@@ -195,6 +236,13 @@ class PlacementBench {
     }
     phase("classes take effect", 10);
     for (auto& order : orders) KJ_REQUIRE(cluster_.world.wait(kj::mv(order)).err == Errno::OK);
+  }
+
+  void makeStripes() {
+    for (const auto& chain : leader().view().chains) leader().wantStripe(chain.first, kCode);
+    phase("all chains get a stripe", 55);
+    KJ_REQUIRE(leader().stripeCounts().stripes == leader().view().chains.size(),
+               leader().stripeCounts().stripes);
   }
 
   void phase(const char* name, uint64_t seconds) {
@@ -250,8 +298,8 @@ class PlacementBench {
 int main(int argc, char** argv) {
   auto disks = argc > 1 ? strtoul(argv[1], nullptr, 10) : 1000;
   if (disks < 50 || disks >= dfs::kStoresMax) {
-    (void)fputs("usage: placement_bench [DISKS [hybrid]], from 50 to 1023\n", stderr);
+    (void)fputs("usage: placement_bench [DISKS [hybrid|cold]], from 50 to 1023\n", stderr);
     return 2;
   }
-  dfs::PlacementBench(disks).run(argc > 2 && std::string_view(argv[2]) == "hybrid");
+  dfs::PlacementBench(disks).run(argc > 2 ? argv[2] : "");
 }
