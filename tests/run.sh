@@ -65,9 +65,9 @@ simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of each ki
       printf '%s simulator, histories %s\tGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s %s --gtest_filter=-%s\n' \
         "$1" $((piece + 1)) "$pieces" "$piece" "$program" "$left_out"
     done
-    for kind in Promises Group Pages Replays Cold; do
+    for kind in Promises Group Pages Replays Cold{Data,Group,Pages,Replays,Steps}; do
       seeds=$2
-      [ $kind != Cold ] || seeds=$((($2 + 3) / 4)) # each takes several times as long
+      [[ $kind != Cold* ]] || seeds=$((($2 + 3) / 4))
       for ((first = 1; first <= seeds; first += each)); do
         printf '%s simulator, %s seeds from %s\tDFS_SIM_FIRST=%s DFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.%s*\n' \
           "$1" "${kind,}" "$first" "$first" $((first + each > seeds ? seeds - first + 1 : each)) "$program" "$kind"

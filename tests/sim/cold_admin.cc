@@ -15,10 +15,9 @@ void convertAtHead(SimCluster& cluster, BlockId block, ErasureCode code) {
   }
 }
 
-ColdAdmin::ColdAdmin(SimCluster& cluster, Journal& journal, const Faults& faults, uint64_t seed)
+ColdAdmin::ColdAdmin(SimCluster& cluster, Journal& journal, uint64_t seed)
     : cluster_(cluster),
       journal_(journal),
-      faults_(faults),
       random_(seed * 7919 + 5),
       process_(cluster.machineOf("admin").process("/command")),
       vfs_(cluster.newCommand(*process_, "dfs policy")) {}
@@ -29,13 +28,34 @@ kj::Promise<void> ColdAdmin::pause(uint64_t ms) {
   return cluster_.world.time.timer.afterDelay(ms * kj::MILLISECONDS);
 }
 
-void ColdAdmin::start() {
-  running_ = kj::Promise<void>(changeRules()).exclusiveJoin(agitate()).eagerlyEvaluate(nullptr);
+void ColdAdmin::unthrottle(SimCluster& cluster) {
+  cluster.configureStore = [](auto& options) { options.repairPercent = 100; };
+}
+
+void ColdAdmin::start(const Faults& faults) {
+  faults_ = &faults;
+  running_ = kj::Promise<void>(changeRules()).exclusiveJoin(agitate(300)).eagerlyEvaluate(nullptr);
+}
+
+void ColdAdmin::startWithOneRule(uint64_t pauseMsMax) {
+  KJ_REQUIRE(cluster_.done(10'000, vfs_->attach()));
+  KJ_REQUIRE(cluster_.promptly(10'000, setRule({randomCode(), kColdAfterSecDefault})) == Errno::OK);
+  KJ_REQUIRE(cluster_.done(10'000, vfs_->detach()));
+  running_ = agitate(pauseMsMax);
+  cluster_.pass(1500);  // until there are stripes
 }
 
 void ColdAdmin::stop() {
   isStopping_ = true;
-  if (!cluster_.done(180'000, kj::mv(running_))) journal_.fail("a cold rule cannot be set");
+  auto running = kj::mv(running_);
+  if (faults_ != nullptr && !cluster_.done(180'000, kj::mv(running)))
+    journal_.fail("a cold rule cannot be set");
+}
+
+void ColdAdmin::finalCheck() {
+  stop();
+  if (!cluster_.waitHealthy(120'000)) return journal_.fail("not healthy: " + cluster_.trouble());
+  for (const auto& problem : cluster_.fsck()) journal_.fail("fsck: " + problem);
 }
 
 ErasureCode ColdAdmin::randomCode() {
@@ -61,24 +81,25 @@ Task<void> ColdAdmin::changeRules() {
   co_await vfs_->attach();
   while (!isStopping_) {
     auto rule = rule_ && random_.chance(20) ? ColdRule() : ColdRule{randomCode(), 0};
-    while (faults_.clientsMissAnswers()) co_await pause(1000);
+    while (faults_->clientsMissAnswers()) co_await pause(1000);
     (void)co_await setRule(rule);
     for (auto left = random_.below(rule_ ? 40 : 5) + 1; left != 0 && !isStopping_; --left)
       co_await pause(1000);
   }
   ColdRule last{rule_.code, rule_ ? kColdAfterSecDefault : 0};
-  while (faults_.clientsMissAnswers()) co_await pause(1000);
+  while (faults_->clientsMissAnswers()) co_await pause(1000);
   (void)co_await setRule(last);
   co_await vfs_->detach();
 }
 
-Task<void> ColdAdmin::agitate() {
+Task<void> ColdAdmin::agitate(uint64_t pauseMsMax) {
   for (;;) {
-    co_await pause(random_.below(300));
+    co_await pause(random_.below(pauseMsMax));
     if (!cluster_.leader()) continue;
     FragmentOracle oracle(cluster_);
     auto problem = oracle.undecodable();
-    if (problem.empty() && !faults_.diskWentBack()) problem = oracle.revivable();
+    if (problem.empty() && (faults_ == nullptr || !faults_->diskWentBack()))
+      problem = oracle.revivable();
     if (!problem.empty() && !journal_.failed()) journal_.fail(problem);
     auto wanted = rule_.codeFor(cluster_.shape().replicas);
     auto& leader = *cluster_.member(*cluster_.leader())->leader()->cluster;

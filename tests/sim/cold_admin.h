@@ -15,24 +15,28 @@ void convertAtHead(SimCluster& cluster, BlockId block, ErasureCode code);
 
 class ColdAdmin {
  public:
-  ColdAdmin(SimCluster& cluster, Journal& journal, const Faults& faults, uint64_t seed);
+  ColdAdmin(SimCluster& cluster, Journal& journal, uint64_t seed);
   ~ColdAdmin() noexcept(false);
   KJ_DISALLOW_COPY(ColdAdmin);
 
-  void start();
+  static void unthrottle(SimCluster& cluster);  // before its stores start (H5)
+  void start(const Faults& faults);
+  void startWithOneRule(
+      uint64_t pauseMsMax);  // for workloads that a recall of all leases would upset
   void stop();  // on a healthy cluster; what is cold then stays so, and nothing else becomes cold
+  void finalCheck();  // stops it, and runs fsck
   uint64_t encodings() const { return manifests_.size(); }
 
  private:
   Task<void> changeRules();
-  Task<void> agitate();
+  Task<void> agitate(uint64_t pauseMsMax);
   ErasureCode randomCode();
   kj::Promise<Errno> setRule(ColdRule rule);
   kj::Promise<void> pause(uint64_t ms);
 
   SimCluster& cluster_;
   Journal& journal_;
-  const Faults& faults_;
+  const Faults* faults_ = nullptr;  // null: the rule does not change
   SimRandom random_;
   kj::Own<SimProcess> process_;
   kj::Own<Vfs> vfs_;

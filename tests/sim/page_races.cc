@@ -1,6 +1,7 @@
 // Threads on two mounts change and read one file through their kernels, and run arbitrarily late.
 // With classes, its policy changes and its blocks are converted meanwhile.
 
+#include "tests/sim/cold_admin.h"
 #include "tests/sim/policy_admin.h"
 #include "tests/sim/run.h"
 
@@ -11,23 +12,32 @@ namespace {
 
 class PageRaces {
  public:
-  PageRaces(uint64_t seed, uint32_t nameservers)
+  PageRaces(uint64_t seed, uint32_t nameservers, bool isCold = false)
       : scenario_(static_cast<Scenario>(seed % 4)),
         waitScale_(std::array{1, 0, 10}[seed / 4 % 3]),
         failsOver_(nameservers != 0),
-        cluster_(seed, shape(seed, std::max(nameservers, 1U))) {
-    if (hasClasses(seed)) admin_.emplace(cluster_, adminJournal_, seed);
+        cluster_(seed, shape(seed, std::max(nameservers, 1U), isCold)) {
+    if (isCold) cold_.emplace(cluster_, adminJournal_, seed);
+    if (hasClasses(seed) && !isCold) admin_.emplace(cluster_, adminJournal_, seed);
   }
 
   RunResult run() {
+    if (cold_) ColdAdmin::unthrottle(cluster_);
     cluster_.create();
     if (admin_) {
       admin_->manage(kRootInode);
       admin_->start(failsOver_ ? 2'000 : 1 + pauseUsMax_ / 1000);
     }
+    if (cold_) cold_->startWithOneRule(failsOver_ ? 400 : pauseUsMax_ / 2000);
     bool ended = failsOver_ ? raceThroughFailovers() : cluster_.done(3'600'000, race());
     if (!ended) fail("a call hangs");
     if (admin_) checkPolicies();
+    if (cold_) {
+      cold_->finalCheck();
+      result_.encodings = cold_->encodings();
+    }
+    for (auto& line : adminJournal_.lines()) result_.lines.push_back(line);
+    for (auto& failure : adminJournal_.failures()) result_.failures.push_back(failure);
     result_.virtualMs = cluster_.world.time.nowNs() / 1'000'000;
     result_.about = kj::str("scenario ", static_cast<int>(scenario_), ", waits times ", waitScale_,
                             ", ", reads_, " reads, ",
@@ -51,10 +61,13 @@ class PageRaces {
     Descriptor fd;
   };
 
-  SimShape shape(uint64_t seed, uint32_t nameservers) const {
+  SimShape shape(uint64_t seed, uint32_t nameservers, bool isCold) const {
     SimShape shape{.stores = 1, .replicas = 1, .delaysNames = seed % 5 != 0};
     shape.nameservers = nameservers;
-    if (hasClasses(seed)) {
+    if (isCold) {
+      shape.stores = 3;
+      shape.replicas = 2;
+    } else if (hasClasses(seed)) {
       shape.stores = 2;
       shape.classes = {StorageClass::SSD, StorageClass::HDD};
     }
@@ -71,8 +84,6 @@ class PageRaces {
     admin_->stop();
     if (!cluster_.waitHealthy(120'000)) fail(cluster_.trouble().c_str());
     if (result_.failures.empty() && !adminJournal_.failed()) admin_->finalCheck();
-    for (auto& line : adminJournal_.lines()) result_.lines.push_back(line);
-    for (auto& failure : adminJournal_.failures()) result_.failures.push_back(failure);
     result_.policyChanges = admin_->changes();
     result_.convertedBytes = admin_->convertedBytes();
   }
@@ -300,6 +311,7 @@ class PageRaces {
   const uint64_t closePercent_ = random_.below(3) * 50;
   Journal adminJournal_{cluster_.world.time};
   std::optional<PolicyAdmin> admin_;
+  std::optional<ColdAdmin> cold_;
   RunResult result_;
   InodeId ino_;
   int32_t tids_ = 0;
@@ -313,6 +325,11 @@ class PageRaces {
 
 RunResult runPageRaces(uint64_t seed, uint32_t) {
   return PageRaces(seed, 0).run();
+}
+
+RunResult runColdPageRaces(uint64_t seed, uint32_t nameservers) {
+  if (nameservers == 0 && seed % 7 == 0) nameservers = 3;
+  return PageRaces(seed, nameservers, true).run();
 }
 
 RunResult runPageFailovers(uint64_t seed, uint32_t nameservers) {

@@ -11,6 +11,7 @@
 // That counts as looking, and what it then writes again must meet the new policy.
 
 #include "common/cluster/enrollment.h"
+#include "tests/sim/cold_admin.h"
 #include "tests/sim/crash_records.h"
 #include "tests/sim/policy_admin.h"
 #include "tests/sim/run.h"
@@ -25,18 +26,12 @@ namespace {
 
 class ReplayRaces {
  public:
-  ReplayRaces(uint64_t seed, uint32_t nameservers, bool isSquashed)
-      : isSquashed_(isSquashed),
-        cluster_(seed,
-                 {.stores = hasClasses(seed) ? 2U : 1U,
-                  .clients = 3,
-                  .replicas = 1,
-                  .delaysNames = true,
-                  .nameservers = nameservers,
-                  .security = isSquashed ? std::optional(SecurityMode::CLOSED) : std::nullopt,
-                  .classes = hasClasses(seed) ? std::vector{StorageClass::SSD, StorageClass::HDD}
-                                              : std::vector<StorageClass>()}) {
-    if (hasClasses(seed)) admin_.emplace(cluster_, journal_, seed);
+  enum Kind : uint8_t { PLAIN, SQUASHED, COLD };
+
+  ReplayRaces(uint64_t seed, uint32_t nameservers, Kind kind)
+      : isSquashed_(kind == SQUASHED), cluster_(seed, shape(seed, nameservers, kind)) {
+    if (kind == COLD) cold_.emplace(cluster_, journal_, seed);
+    if (hasClasses(seed) && !cold_) admin_.emplace(cluster_, journal_, seed);
   }
 
   RunResult run() {
@@ -48,7 +43,9 @@ class ReplayRaces {
     });
     KJ_IF_MAYBE(e, failure) journal_.fail(e->getDescription().cStr());
     auto about = kj::str(kInterruptions[interruption_], onlyLook_ ? ", others only look" : "");
-    return {journal_.failures(), journal_.lines(), about.cStr(), journal_.hash()};
+    RunResult result{journal_.failures(), journal_.lines(), about.cStr(), journal_.hash()};
+    if (cold_) result.encodings = cold_->encodings();
+    return result;
   }
 
  private:
@@ -64,6 +61,20 @@ class ReplayRaces {
     std::optional<std::string> text = {};
   };
   using Expectations = std::map<InodeId, Expected>;
+
+  static SimShape shape(uint64_t seed, uint32_t nameservers, Kind kind) {
+    SimShape shape{.stores = 1, .clients = 3, .replicas = 1, .delaysNames = true};
+    shape.nameservers = nameservers != 0 ? nameservers : seed % 3 == 0 ? 3 : 1;
+    if (kind == SQUASHED) shape.security = SecurityMode::CLOSED;
+    if (kind == COLD) {
+      shape.stores = 3;
+      shape.replicas = 2;
+    } else if (hasClasses(seed)) {
+      shape.stores = 2;
+      shape.classes = {StorageClass::SSD, StorageClass::HDD};
+    }
+    return shape;
+  }
 
   Vfs& vfs(uint32_t client) { return *cluster_.client(client).vfs; }
   Vfs& other() { return vfs(1 + random_.below(2)); }
@@ -90,10 +101,12 @@ class ReplayRaces {
 
   void prepare() {
     // With an older format the mount checks the preconditions itself, so only without a race.
-    bool isNewest = isSquashed_ || admin_ || !onlyLook_ || random_.chance(50);
+    bool isNewest = isSquashed_ || admin_ || cold_ || !onlyLook_ || random_.chance(50);
     cluster_.configureName = [=](uint32_t, NameServerOptions& to) { to.newestFormat = isNewest; };
+    if (cold_) ColdAdmin::unthrottle(cluster_);
     cluster_.create();
     if (isSquashed_) squashClient0();
+    if (cold_) cold_->startWithOneRule(1000);
     records_.beginRecording(cluster_);
     auto lock = *get(vfs(0).create(kRootInode, "lock", 0644, O_RDWR | O_CREAT, {}));
     lock_ = lock.opened.handle;
@@ -415,6 +428,7 @@ class ReplayRaces {
     if (isReported && !mayLose) journal_.fail("client 0 has lost work that nobody overtook");
     if (!isReported && !removedByOthers_) compare(mine_, disturbed_, "of client 0's work");
     if (admin_) admin_->finalCheck();
+    if (cold_) cold_->finalCheck();
     for (auto& end : cluster_.unexpectedEnds) journal_.fail(end);
   }
 
@@ -424,6 +438,7 @@ class ReplayRaces {
   SimRandom& random_ = cluster_.world.random;
   Journal journal_{cluster_.world.time};
   std::optional<PolicyAdmin> admin_;
+  std::optional<ColdAdmin> cold_;
   const Interruption interruption_ = static_cast<Interruption>(random_.below(3));
   const bool onlyLook_ = random_.chance(25);
   const bool holdsLock_ = random_.chance(interruption_ == CRASH ? 70 : 15);
@@ -441,11 +456,15 @@ class ReplayRaces {
 }  // namespace
 
 RunResult runReplayRaces(uint64_t seed, uint32_t nameservers) {
-  return ReplayRaces(seed, nameservers != 0 ? nameservers : seed % 3 == 0 ? 3 : 1, false).run();
+  return ReplayRaces(seed, nameservers, ReplayRaces::PLAIN).run();
+}
+
+RunResult runColdReplayRaces(uint64_t seed, uint32_t nameservers) {
+  return ReplayRaces(seed, nameservers, ReplayRaces::COLD).run();
 }
 
 RunResult runSquashedReplayRaces(uint64_t seed, uint32_t nameservers) {
-  return ReplayRaces(seed, nameservers != 0 ? nameservers : seed % 3 == 0 ? 3 : 1, true).run();
+  return ReplayRaces(seed, nameservers, ReplayRaces::SQUASHED).run();
 }
 
 }  // namespace dfs

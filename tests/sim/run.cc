@@ -57,7 +57,7 @@ std::string classesOf(const SimShape& shape, const PolicyAdmin* admin) {
 void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faults,
              PolicyAdmin* admin, ColdAdmin* cold, const RunPlan& plan, RunResult& result) {
   work.prepare();
-  if (cold != nullptr) cold->start();
+  if (cold != nullptr) cold->start(faults);
   if (admin != nullptr) admin->start(plan.target == Faults::Target::kEverything ? 3000 : 1000);
   bool ended = false;
   auto running =
@@ -125,7 +125,7 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
   RunResult result;
   auto& shape = plan.shape;
   SimCluster cluster(seed, shape);
-  if (plan.isCold) cluster.configureStore = [](auto& options) { options.repairPercent = 100; };
+  if (plan.isCold) ColdAdmin::unthrottle(cluster);
   Journal journal(cluster.world.time);
   auto admin = hasClasses(seed) && !plan.isCold
                    ? std::make_unique<PolicyAdmin>(cluster, journal, seed)
@@ -150,11 +150,9 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
                    std::to_string(shape.clients) + " clients, blocks of " +
                    std::to_string(shape.blockBytes) + (shape.delaysNames ? ", names delayed" : "") +
                    classesOf(shape, admin.get()) + "; " + faults.kinds();
-    auto cold = plan.isCold ? std::make_unique<ColdAdmin>(cluster, journal, faults, seed) : nullptr;
+    auto cold = plan.isCold ? std::make_unique<ColdAdmin>(cluster, journal, seed) : nullptr;
     history(cluster, *work, journal, faults, admin.get(), cold.get(), plan, result);
-    if (!cold) return;
-    result.encodings = cold->encodings();
-    result.about += "; " + std::to_string(result.encodings) + " encodings";
+    if (cold) result.encodings = cold->encodings();
   });
   if (journal.failed()) {
     // How things stood then helps whoever looks for the reason.
@@ -175,6 +173,20 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
   for (uint32_t i = 0; i < cluster.clients(); ++i) cluster.killClient(i);
   work = nullptr;
   return result;
+}
+
+RunPlan groupPlan(uint64_t seed, uint32_t nameservers) {
+  if (nameservers == 0) nameservers = seed % 3 == 0 ? 5 : 3;
+  SimRandom random(seed * 7919 + 2);
+  RunPlan plan{shapeOf(random, nameservers)};
+  plan.shape.stores = plan.shape.replicas = 1;
+  plan.shape.clients = 2;
+  plan.shape.blockBytes = 16 * 4096;
+  plan.shape.storeDiskBytes = SimShape().storeDiskBytes;
+  plan.model = random.chance(30);
+  plan.rageMs = random.between(6000, 14'000);
+  plan.target = Faults::Target::kGroup;
+  return plan;
 }
 
 }  // namespace
@@ -202,17 +214,16 @@ RunResult runColdSeed(uint64_t seed, uint32_t nameservers) {
   return runPlan(seed, plan);
 }
 
+RunResult runColdGroupSeed(uint64_t seed, uint32_t nameservers) {
+  auto plan = groupPlan(seed, nameservers);
+  plan.isCold = true;
+  plan.shape.stores = 3;
+  plan.shape.replicas = 2;
+  return runPlan(seed, plan);
+}
+
 RunResult runGroupSeed(uint64_t seed, uint32_t nameservers) {
-  if (nameservers == 0) nameservers = seed % 3 == 0 ? 5 : 3;
-  SimRandom random(seed * 7919 + 2);
-  RunPlan plan{shapeOf(random, nameservers)};
-  plan.shape.stores = plan.shape.replicas = 1;
-  plan.shape.clients = 2;
-  plan.shape.blockBytes = 16 * 4096;
-  plan.shape.storeDiskBytes = SimShape().storeDiskBytes;
-  plan.model = random.chance(30);
-  plan.rageMs = random.between(6000, 14'000);
-  plan.target = Faults::Target::kGroup;
+  auto plan = groupPlan(seed, nameservers);
   if (hasClasses(seed)) {
     plan.shape.stores = 2;
     plan.shape.classes = {StorageClass::SSD, StorageClass::HDD};

@@ -45,4 +45,10 @@ RunResult runReplayRaces(uint64_t seed, uint32_t nameservers = 0);
 RunResult runSquashedReplayRaces(uint64_t seed, uint32_t nameservers = 0);
 // The same in a secure cluster, where that mount is restricted by root squash (A22).
 
+// Those kinds on three stores, with blocks that keep changing between two replicas and 2+1.
+RunResult runColdGroupSeed(uint64_t seed, uint32_t nameservers = 0);
+RunResult runColdPageRaces(uint64_t seed,
+                           uint32_t nameservers = 0);  // 0: failovers for every seventh seed
+RunResult runColdReplayRaces(uint64_t seed, uint32_t nameservers = 0);
+
 }  // namespace dfs

@@ -37,8 +37,8 @@ inline void runSeeds(const std::function<RunResult(uint64_t seed, uint32_t names
     auto result = run(seed, nameservers);
     if (only != 0) {
       for (auto& line : result.lines) printf("%s\n", line.c_str());
-      printf("seed %lu: %s; %lu virtual ms, trace %016lx\n", seed, result.about.c_str(),
-             result.virtualMs, result.trace);
+      printf("seed %lu: %s; %lu encodings, %lu virtual ms, trace %016lx\n", seed,
+             result.about.c_str(), result.encodings, result.virtualMs, result.trace);
     }
     for (auto& failure : result.failures) {
       ADD_FAILURE() << failure << "\n  " << result.about << "\n  replay: DFS_SIM_SEED=" << seed

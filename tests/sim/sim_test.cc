@@ -16,6 +16,18 @@ TEST(Simulator, ColdDataHoldsUnderFaults) {
   runSeeds(runColdSeed);
 }
 
+TEST(Simulator, ColdGroupHoldsUnderFaults) {
+  runSeeds(runColdGroupSeed);
+}
+
+TEST(Simulator, ColdPagesHoldUnderFaults) {
+  runSeeds(runColdPageRaces);
+}
+
+TEST(Simulator, ColdReplaysHoldUnderFaults) {
+  runSeeds(runColdReplayRaces);
+}
+
 TEST(Simulator, ATrimCountsThePaddingOfFragments) {
   quietLog();
   for (const auto& failure : runColdSeed(92).failures) ADD_FAILURE() << failure;
@@ -34,6 +46,8 @@ TEST(Simulator, ColdRulesWaitForAClientThatIsCutOffTwiceInARow) {
 TEST(Simulator, SeedsEncodeBlocks) {
   quietLog();
   EXPECT_GE(runColdSeed(1).encodings + runColdSeed(2).encodings, 40U);
+  for (auto* run : {runColdGroupSeed, runColdPageRaces, runColdReplayRaces})
+    EXPECT_GE(run(1, 0).encodings + run(2, 0).encodings, 10U);
 }
 
 TEST(Simulator, GroupHoldsUnderFaults) {
