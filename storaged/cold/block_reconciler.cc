@@ -89,11 +89,15 @@ Task<Errno> BlockReconciler::settleAbsent() {
                    return one.fragment && one.fragment->isSealedInGenerationOf(seen_.epoch);
                  });
   if (*fate != BlockFate::FREED && !(*fate == BlockFate::KEPT && wasHere)) co_return Errno::OK;
+  co_return co_await removeAll();
+}
+
+Task<Errno> BlockReconciler::removeAll() {
   kj::Vector<kj::Promise<Errno>> calls;
   for (auto& one : holdings_) {
     if (one.fragment) calls.add(remove(one));
   }
-  co_return co_await firstFailure(kj::mv(calls));
+  return firstFailure(kj::mv(calls));
 }
 
 Task<Errno> BlockReconciler::recoverManifest() {
@@ -179,6 +183,11 @@ Task<Errno> BlockReconciler::rebuild() {
   if (bytes->lost.any()) {
     auto fate = co_await askFate();
     if (!fate.ok()) co_return fate.err();
+    if (*fate == BlockFate::FREED) {
+      // An outdated member has brought its manifest back (C11), which stays until R3 deletes it.
+      seen_.manifest.reset();
+      co_return co_await removeAll();
+    }
     isBeyondRepair_ = true;
     if (*fate == BlockFate::NAMED) lost_ = bytes->lost;
     co_return Errno::OK;

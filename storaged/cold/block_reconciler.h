@@ -29,6 +29,7 @@ class BlockReconciler {
   Task<Errno> lookAgain();
   Task<Outcome<BlockFate>> askFate();
   Task<Errno> settleAbsent();
+  Task<Errno> removeAll();
   Task<Errno> recoverManifest();
   Task<Errno> dropSuperseded();
   Task<Errno> unsealLeftovers();

@@ -10,6 +10,17 @@ bool hasRoomToSpare(BlockStore& store) {
   return isAboveConversionFloor(space.freeBytes, space.totalBytes);
 }
 
+bool replicasSurviveAsMuch(const ViewKeeper& keeper, StripeId id) {
+  // As the stripe does now, although the chain has lost members.
+  const auto* stripe = keeper.stripe(id);
+  if (stripe == nullptr || stripe->manifestsLostAt != 0) return false;
+  const auto& chain = *keeper.view().chain(id.chain);
+  Positions listed;
+  for (auto member : stripe->members) listed.set(member.position);
+  return chain.servingCount() == chain.members.size() &&
+         chain.members.size() + id.code.data > listed.count();
+}
+
 }  // namespace
 
 Task<ConversionQueue::Answer> ConversionQueue::replace(IdRange range, Conversions wanted) {
@@ -70,7 +81,9 @@ Task<void> ConversionQueue::work() {
 Task<Errno> ConversionQueue::convert(BlockId block, Conversion conversion) {
   auto seen = co_await parts_.updater.look(block);
   if (!seen.ok()) co_return seen.err();
-  if (!parts_.keeper.isComplete(block.chain())) co_return Errno::AGAIN;
+  bool isSafeReturn = !conversion.code && seen->manifest &&
+                      replicasSurviveAsMuch(parts_.keeper, {block.chain(), seen->manifest->code});
+  if (!parts_.keeper.isComplete(block.chain()) && !isSafeReturn) co_return Errno::AGAIN;
   if (StripeId id{block.chain(), conversion.code}; id.code && converter_.targetsOf(id).empty()) {
     const auto* stripe = parts_.keeper.stripe(id);
     co_return stripe == nullptr || stripe->isClosed ? Errno::WRONG_EPOCH : Errno::AGAIN;

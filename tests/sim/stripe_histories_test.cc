@@ -303,6 +303,53 @@ TEST(StripeHistories, Z7AStoreThatWasAwayDeletesWhatWasFreedOrOverwritten) {
   EXPECT_EQ(c.oracle().fragments(), 0U);
 }
 
+TEST(StripeHistories, Z7AFreedBlockThatAnOutdatedMemberBringsBackHoldsUpNoDrain) {
+  StripeHistory c(4, {2, 2});
+  auto chain = c.chainStores();
+  c.killStore(chain[0]);
+  EXPECT_TRUE(c.get(c.vfs(0).setattr(c.file, {.size = true}, nullptr, {})).ok());
+  ASSERT_TRUE(c.eventually([&]() { return c.oracle().fragments() == 0; }));
+  c.pass(1000);
+  c.killStore(chain[1]);
+  c.startStore(chain[0]);
+  c.destroy({chain[1]});
+  EXPECT_TRUE(c.eventually([&]() { return c.oracle().fragments() == 0; }, 30'000));
+  ASSERT_EQ(c.get<Errno>(c.commands.order(chain[0], schema::Admin::Order::DRAIN)), Errno::OK);
+  EXPECT_TRUE(c.eventually([&]() { return c.reports("STORE_DRAINED"); }));
+  EXPECT_FALSE(c.reports("STRIPES_DEGRADED"));
+}
+
+TEST(StripeHistories, Z3ReplicasReturnToAShortChainIfTheySurviveAsMuch) {
+  auto shape = StripeHistory::shapeWith(3);
+  shape.replicas = 3;
+  StripeHistory c(shape, 1);
+  c.makeCold({2, 1});
+  c.destroy({2});
+  c.setRule({});
+  EXPECT_TRUE(c.eventually([&]() { return c.oracle().fragments() == 0; }));
+  c.killStore(0);
+  EXPECT_TRUE(c.isIntact());
+}
+
+TEST(StripeHistories, Z3ReplicasDoNotReturnToAShortChainIfTheySurviveLess) {
+  auto shape = StripeHistory::shapeWith(5);
+  shape.classes.assign(5, StorageClass::HDD);
+  shape.classes[0] = shape.classes[1] = StorageClass::SSD;
+  StripeHistory c(shape, 0);
+  ASSERT_EQ(c.get(c.vfs(0).policies().set(kRootInode, StoragePolicy{StorageClass::SSD},
+                                          std::nullopt, {})),
+            Errno::OK);
+  ASSERT_EQ(c.overwrite(0, kStripedBlock), Errno::OK);
+  c.makeCold({2, 1});
+  c.destroy({0});
+  c.setRule({});
+  for (int second = 0; second < 30; ++second) {
+    c.pass(1000);
+    auto block = c.oracle().blocks().at(c.block());
+    EXPECT_TRUE(block.fragments.size() == 3 || block.replicas.size() == 2);
+  }
+}
+
 TEST(StripeHistories, Z8RestoredMetadataFindsStripesThatWereMadeOrMovedSince) {
   for (bool wasCold : {false, true}) {
     StripeHistory c(StripeHistory::shapeWith(5), 6);
