@@ -64,7 +64,7 @@ std::string coldFigures(const DirectoryPolicy& found) {
   auto& progress = found.coldProgress;
   if (progress.counts != ColdCounts()) return coldCountsText(progress.counts);
   if (!found.cold) return "";
-  if (found.hidesColdProgress) return "not shown to this machine";
+  if (found.hidesColdProgress) return "not shown to you";
   return progress.countedAgoMs == 0 ? "no data" : "not counted yet";
 }
 

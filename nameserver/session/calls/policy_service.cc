@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "common/text/size_text.h"
+#include "nameserver/meta/context.h"
 #include "nameserver/meta/subtree.h"
 #include "nameserver/meta/walk_budget.h"
 
@@ -19,6 +20,16 @@ std::optional<StoragePolicy> wantedPolicy(schema::SetPolicy::Reader set) {
 ColdRule wantedCold(meta::Store& store, schema::SetPolicy::Reader set) {
   if (set.hasPolicy() && set.hasCold()) return fromWire(set.getCold());
   return meta::coldRuleIn(store, InodeId(set.getDirectory()));
+}
+
+void hideFigures(schema::DirectoryPolicy::Builder of, bool hasColdCounts) {
+  of.setHidesColdCounts(hasColdCounts);
+  of.initColdCounts();
+  of.setColdObstacle("");
+  if (of.getMisplacedBytes() == 0) return;
+  of.setMisplacedBytes(0);
+  of.setUnderReplicatedBytes(0);
+  of.setIsScanned(false);
 }
 
 }  // namespace
@@ -68,15 +79,7 @@ Task<Errno> PolicyService::serve(TreeClient client, Rpc::NearestPolicyParams::Re
   auto top = nearest.directory ? nearest.directory : kRootInode;
   if (!client.restrictions || queries_.subtree(*client.restrictions).contains(top))
     co_return Errno::OK;
-  // The figures include files outside.
-  reply.setHidesColdCounts(cold_.byPolicy().contains(nearest.directory));
-  reply.initColdCounts();
-  reply.setColdObstacle("");
-  if (reply.getMisplacedBytes() != 0) {
-    reply.setMisplacedBytes(0);
-    reply.setUnderReplicatedBytes(0);
-    reply.setIsScanned(false);
-  }
+  hideFigures(reply, cold_.byPolicy().contains(nearest.directory));  // they include files outside
   co_return Errno::OK;
 }
 
@@ -99,11 +102,15 @@ Task<Errno> PolicyService::serve(TreeClient client, Rpc::PoliciesParams::Reader 
     break;
   }
   auto scanned = scanState();
+  meta::Caller user{rightsOf(params.getCredentials()), store};
   auto list = results.initPolicies(found.size());
   for (unsigned i = 0; i < list.size(); ++i) {
     auto& [directory, path] = found[i];
     describe({directory, meta::ownPolicy(store, directory).value()}, scanned, list[i]);
     list[i].setPath(meta::bytesOf(path));
+    // As with quotas, the usage of a directory is shown to those who can list it.
+    if (!user.may(meta::heldInode(store, directory), meta::kMayRead | meta::kMaySearch))
+      hideFigures(list[i], true);
   }
   co_return Errno::OK;
 }

@@ -6,6 +6,7 @@
 . "$here/lib/quota.sh"
 . "$here/lib/policy.sh"
 up --stores 6 --classes hdd,ssd --hosts a,a,b,b,c,c --mounts 1 --replicas 2
+admit_users
 cd "$M1"
 mkdir -p {tree,copy}/{archive/inner,work}
 rule_of() { fields '.cold, .afterSec' policy show "$1"; }
@@ -32,6 +33,10 @@ equal "$(fields '.coldBytes, .savedBytes, .skippedBytes' policy show tree/archiv
 until_true 25 has_cold tree/work 2
 ends_with 0 '2+1 at once  *6.0 MiB cold, 3.0 MiB saved' "$DFS" policy ls
 ends_with 0 'cold_bytes{path="/tree/archive",state="cold"} 6' status_page -f "http://$(of_leader http)/metrics"
+chmod 700 tree/archive
+ends_with 0 '2+1 at once  *not shown' user_dfs 1500 policy ls tree
+chmod 755 tree/archive
+ends_with 0 '6.0 MiB cold' user_dfs 1500 policy ls tree
 gateway web
 TOKEN=$(ask token create 1500:1500 --path /) expect 200 /.dfs/ -H 'Accept: text/html'
 body_has '6.0 MiB cold, 3.0 MiB saved'
