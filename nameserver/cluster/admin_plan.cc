@@ -170,6 +170,8 @@ struct AdminPlanner {
       text += "; " + counted(stripes, "stripe loses", "stripes lose") + " its fragments";
     if (lastOfChains != 0)
       text += "; data that only it holds in " + std::to_string(lastOfChains) + " chains is lost";
+    if (lastOfChains != 0 && hasStripes(view))
+      text += ", except cold blocks with enough fragments elsewhere";
     if (dependent != 0)
       text += "; cold data in " + counted(dependent, "stripe", "stripes") + " may be lost";
     return text + policiesLeftShort();
@@ -225,6 +227,7 @@ struct AdminPlanner {
       auto chain = view.chain(id);
       if (chain != nullptr && !node.isIn(chain->pool.storageClass)) bytes += held;
     }
+    if (wanted == StorageClass::SSD) bytes += stores.at(node.id).fragmentBytes;
     return granted(node.name + " gets class " + name + "; " + movementText(bytes) +
                    policiesLeftShort());
   }
@@ -274,13 +277,23 @@ AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const 
   };
   // Written all the same, since it ends "auto".
   if (wanted == current) return granted("the replica count stays " + std::to_string(wanted));
-  uint64_t dataBytes = 0;
+  uint64_t dataBytes = 0, coldCopyBytes = 0;
+  std::string weakerCode;
   for (auto& [id, chain] : view.chains) {
-    if (chain.pool.replicas == 0) dataBytes += bytesOf(chain, stores);
+    if (chain.pool.replicas != 0) continue;
+    dataBytes += bytesOf(chain, stores);
+    for (auto& stripe : chain.stripes) {
+      if (stripe.code.data == 1) {
+        coldCopyBytes += StripeCondition(chain, stripe, stores).bytes;
+      } else if (stripe.code.parity + 1 < wanted && weakerCode.empty()) {
+        weakerCode =
+            ". Cold data keeps the code " + stripe.code.text() + ", which survives fewer failures";
+      }
+    }
   }
   auto text = "the replica count goes from " + std::to_string(current) + " to " +
               std::to_string(wanted) + "; " +
-              sizeText(static_cast<double>(dataBytes) * std::abs(wanted - current));
+              sizeText(static_cast<double>(dataBytes + coldCopyBytes) * std::abs(wanted - current));
   if (wanted < current) {
     text += " of surplus replicas will be deleted";
     if (wanted == 1) text += ". With one replica, any failed disk or damaged block loses data";
@@ -293,7 +306,7 @@ AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const 
   auto shortage = shortageFor(wanted, dataBytes, view, pool, stores, registry);
   if (!shortage.empty() && !command.force) return {{Errno::BUSY, shortage}};
   return granted(text + " will be copied in the background; " +
-                 (shortage.empty() ? "`dfs status` shows the progress" : shortage));
+                 (shortage.empty() ? "`dfs status` shows the progress" : shortage) + weakerCode);
 }
 
 AdminPlan planUseOfClasses(const AdminCommand& command, const View& view, const Pools& pools,

@@ -63,10 +63,12 @@ ObstacleWords wordsOf(Obstacle obstacle) {
       return {"some blocks have no good replica to copy",
               "start the stores that may have one; if they are gone for good: `dfs node remove`"};
     case Obstacle::OTHERS_AWAY:
-      return {"another store is down", "start it, or wait until it is replaced"};
+      return {"a store that is needed is down", "start it, or wait until it is replaced"};
     case Obstacle::FEW_HOSTS:
-      return {"no other host can take a fragment",
-              "add a store in place of the old one, or on a new host"};
+      return {
+          "no other host can take a fragment",
+          "add a store in place of the old one, or on a new host; or choose a narrower `--cold`, "
+          "and remove the history and snapshots that keep the old code"};
     case Obstacle::FEW_FRAGMENTS:
       return {"too few fragments are within reach",
               "start the stores that are down; if they are gone for good: `dfs lost ls`"};

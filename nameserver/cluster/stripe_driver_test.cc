@@ -139,6 +139,19 @@ TEST(StripeDriver, AStoreThatAStripeNeedsStaysUnlessForced) {
   EXPECT_EQ(t.execute({t.other(1), Order::MAINTAIN, 60}).err, Errno::BUSY);
 }
 
+TEST(StripeDriver, PlansMentionColdData) {
+  using Order = schema::Admin::Order;
+  StripedCluster t;
+  t.encode();
+  auto says = [&](AdminCommand command, const char* words) {
+    auto text = t.execute(command).text;
+    EXPECT_NE(text.find(words), std::string::npos) << text;
+  };
+  says({.node = t.other(), .what = Order::SET_CLASS, .storageClass = StorageClass::SSD},
+       "up to 100 B");
+  says({.what = Order::SET_REPLICAS, .replicas = 3}, "keeps the code 2+1");
+}
+
 TEST(StripeDriver, AnEmptyStripeGoesAndLeftoversBringItBack) {
   StripedCluster t;
   t.want();

@@ -912,7 +912,7 @@ A storage policy sets the replica count and the class of disks for a directory t
 	effectiveReplicas, bytes, bytesFree, diskFailures, hostFailures. *set*, *rm*: unconvertedBytesMax. *show*, *ls*: misplacedBytes,
 	underReplicatedBytes, scanned (false: these may be too low). *show*: default, own, source.
 	*apply*, *wait*: path, and of the misplaced data files, bytes and underReplicatedBytes. *apply*: convertedFiles, convertedBytes,
-	skipped, skippedPaths (the first 1,000). *wait*: met, incompleteChains, applyRunning, coldBytes, dueBytes.
+	skipped, skippedPaths (the first 1,000). *wait*: met, incompleteChains, incompleteStripes, applyRunning, coldBytes, dueBytes.
 
 	For cold data, *set*, *rm*, *show*, *ls*: cold, afterSec. All but *ls*, unless it is off: coldSpaceBytes, coldSpaceBytesFree,
 	coldDiskFailures, coldHostFailures, nameServerFailures, canHeal, coldObstacle. *show*, *ls*: coldBytes, savedBytes, waitingBytes,

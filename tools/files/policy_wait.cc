@@ -57,6 +57,7 @@ class PolicyWait {
   Task<void> remind(InodeId top);
   void giveUpIfFutile();
   std::string reason() const;
+  uint64_t incompleteStripes() const { return cold_.counts.coldBytes == 0 ? 0 : stripes_; }
   uint64_t nowMs() const { return job_.remote().env().clock.bootMs(); }
 
   Job& job_;
@@ -65,6 +66,7 @@ class PolicyWait {
   LeaderCalls leader_;
   kj::Own<PlacementSurvey> survey_;
   uint64_t chains_ = 0;
+  uint64_t stripes_ = 0;  // that lack fragments, in the whole cluster
   ColdProgress cold_;  // of all policies that apply in the tree
   bool isColdCounted_ = false;
   std::optional<uint64_t>
@@ -95,6 +97,9 @@ Task<void> PolicyWait::lookAtCluster() {
   }
   auto chains = incompleteChains(cluster, survey_->inUse);
   if (chains < std::exchange(chains_, chains)) progressMs_ = nowMs();
+  auto all = cluster.status.stripes.value_or(status::Stripes());
+  auto stripes = all.degraded + all.unavailable;
+  if (stripes < std::exchange(stripes_, stripes)) progressMs_ = nowMs();
   isApplyRunning_ =
       std::ranges::any_of(cluster.status.sessions, [](const status::Session& session) {
         return session.attached && session.what.starts_with(kApplySession);
@@ -140,6 +145,8 @@ std::string PolicyWait::reason() const {
     return "the conversion of " + sizeText(static_cast<double>(due)) +
            (cold_.obstacle.empty() ? "" : "; " + cold_.obstacle);
   }
+  if (chains_ == 0 && incompleteStripes() != 0)
+    return "the repair of " + counted(stripes_, "stripe", "stripes") + "; see `dfs status`";
   if (chains_ == 0) return "the name server to count the cold data";
   return "the repair of " + counted(chains_, "chain", "chains") + "; see `dfs status`";
 }
@@ -175,7 +182,8 @@ Task<void> PolicyWait::run(HeldInode top) {
     if (survey_->unseen > 0) failCommand(kExitPartial, survey_->unseenText());
     if (seesCluster_) co_await lookAtCluster();
     co_await lookAtColdData(top->ino);
-    if (survey_->files == 0 && chains_ == 0 && isColdCounted_ && cold_.counts.dueBytes() == 0)
+    if (survey_->files == 0 && chains_ + incompleteStripes() == 0 && isColdCounted_ &&
+        cold_.counts.dueBytes() == 0)
       co_return;
     giveUpIfFutile();
     if (nowMs() >= remindMs) {
@@ -193,6 +201,7 @@ JsonRecord PolicyWait::record() const {
   record.number("files", survey_->files).number("bytes", survey_->bytes);
   record.number("underReplicatedBytes", survey_->underReplicatedBytes);
   record.number("coldBytes", cold_.counts.coldBytes).number("dueBytes", cold_.counts.dueBytes());
+  record.number("incompleteStripes", incompleteStripes());
   return record.number("incompleteChains", chains_).flag("applyRunning", isApplyRunning_);
 }
 

@@ -17,7 +17,7 @@ say "the only manifest is lost"
 store=$(chain_of "$file")
 dev kill "$store"
 await_listed unavailable
-ask node remove "$store" --force --yes > /dev/null
+ends_with 0 'except cold blocks' ask node remove "$store" --force --yes
 removes 0
 matches_model "$M2"
 await_consistent
@@ -32,6 +32,7 @@ ends_with 8 'refused without --force' ask node remove "${down[0]}" --yes
 dev start "${down[0]}"
 await_listed ""
 matches_model "$M2"
+equal "$(fields .incompleteStripes policy wait "$M1/d" --timeout 0s 2> /dev/null)" 1
 dev start "${down[1]}"
 await_consistent
 
