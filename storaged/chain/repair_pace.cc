@@ -10,7 +10,7 @@ constexpr uint64_t kBusyForMs = 2'000;  // clients that repairs have slowed down
 
 }  // namespace
 
-bool RepairPace::clientsAtWork() {
+bool RepairPace::isThrottled() {
   auto now = clock_.bootMs();
   auto passed = now - lookedMs_;
   if (passed >= kLookMs) {
@@ -21,14 +21,21 @@ bool RepairPace::clientsAtWork() {
     lookedMs_ = now;
     seen_ = served;
   }
-  return now < busyUntilMs_;
+  return now < busyUntilMs_ && percent_ < 100;
 }
 
-Task<void> RepairPace::turn() {
-  while (clientsAtWork()) {
+Task<kj::Own<Admission::Room>> RepairPace::transferTurn(uint32_t bytes) {
+  kj::Own<Admission::Room> room;
+  if (isThrottled()) room = co_await transfers_.reserve(bytes);
+  co_await within(80);
+  co_return kj::mv(room);
+}
+
+Task<void> RepairPace::within(uint32_t percentOfPart) {
+  while (isThrottled()) {
     auto wall = clock_.wallTime();
     auto at = (static_cast<uint64_t>(wall.sec) * 1000 + wall.nsec / 1'000'000) % kPeriodMs;
-    if (at * 100 < kPeriodMs * percent_) co_return;
+    if (at * 100 * 100 < kPeriodMs * percent_ * percentOfPart) co_return;
     co_await clock_.timer().afterDelay(kj::min(kPeriodMs - at, kLookMs) * kj::MILLISECONDS);
   }
 }

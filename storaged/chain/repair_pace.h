@@ -7,6 +7,8 @@
 
 #include "common/async/task.h"
 #include "common/base/env.h"
+#include "common/base/limits.h"
+#include "storaged/chain/admission.h"
 
 #include <kj/function.h>
 
@@ -19,16 +21,22 @@ class RepairPace {
   // percent: of the time, 1 to 100. served: requests of clients so far.
   KJ_DISALLOW_COPY(RepairPace);
 
-  Task<void> turn();  // before each block
+  Task<void> turn() { return within(100); }           // before each local read
+  Task<void> conversionTurn() { return within(50); }  // no redundancy depends on it
+  Task<kj::Own<Admission::Room>> transferTurn(uint32_t bytes);
+  // Held while a block is copied or rebuilt; null on an idle store. Few are under way at once, and none
+  // begins in the last fifth of the part, so that they end with it.
 
  private:
-  bool clientsAtWork();
+  bool isThrottled();
+  Task<void> within(uint32_t percentOfPart);
 
   Clock& clock_;
   const uint32_t percent_;
   kj::Function<uint64_t()> served_;
   uint64_t lookedMs_ = 0, seen_ = 0;  // bootMs; what `served` said then
   uint64_t busyUntilMs_ = 0;
+  Admission transfers_{2 * uint64_t{kBlockBytes}, UINT32_MAX};
 };
 
 }  // namespace dfs

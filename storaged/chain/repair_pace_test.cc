@@ -2,6 +2,8 @@
 
 #include "tests/sim/world/world.h"
 
+#include <kj/vector.h>
+
 #include <gtest/gtest.h>
 
 namespace dfs {
@@ -27,6 +29,28 @@ TEST(RepairPace, RepairsGetTheirShareBesideClientsAndAllTheTimeWithoutThem) {
   EXPECT_NEAR(shareOfRepairs(60, 500), 60, 4);
   EXPECT_NEAR(shareOfRepairs(100, 500), 100, 1);
   EXPECT_NEAR(shareOfRepairs(25, 2), 100, 1);
+}
+
+Task<void> copyBlocks(RepairPace& pace, Admission& disk, Clock& clock) {
+  for (int i = 0; i < 20; ++i) {
+    auto turn = co_await pace.transferTurn(kBlockBytes);
+    auto busy = co_await disk.reserve(1);
+    co_await clock.timer().afterDelay(50 * kj::MILLISECONDS);
+  }
+}
+
+TEST(RepairPace, ManyTransfersAtOnceKeepToTheShare) {
+  constexpr int kStreams = 32;  // each needs the disk for a second
+  SimWorld world(1);
+  auto process = world.machine("store").process("/data");
+  auto& clock = process->env.clock;
+  auto began = clock.bootMs();
+  RepairPace pace(clock, 25, [&]() { return clock.bootMs(); });
+  Admission disk(1, kStreams);
+  kj::Vector<kj::Promise<void>> streams;
+  for (int i = 0; i < kStreams; ++i) streams.add(copyBlocks(pace, disk, clock));
+  kj::joinPromises(streams.releaseAsArray()).wait(world.scope);
+  EXPECT_NEAR(100.0 * kStreams * 1000 / static_cast<double>(clock.bootMs() - began), 23, 2);
 }
 
 }  // namespace

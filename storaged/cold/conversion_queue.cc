@@ -62,7 +62,7 @@ Task<void> ConversionQueue::work() {
   isWorking_ = true;
   KJ_DEFER(isWorking_ = false);
   for (;;) {
-    co_await parts_.pace.turn();
+    co_await parts_.pace.conversionTurn();
     if (queued_.empty()) co_return;
     auto next = queued_.upper_bound(last_);
     if (next == queued_.end()) next = queued_.begin();

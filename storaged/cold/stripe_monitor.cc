@@ -92,10 +92,10 @@ Task<void> StripeMonitor::pass(StripeId id) {
     co_await comparePage(pass);
     auto work = std::exchange(pass.work, {});
     for (const auto& one : work) {
-      kj::Own<Admission::Room> turn;
+      kj::Own<Admission::Room> turn, transfer;
       if (one.second.needsReading) {
         turn = co_await pacedTurns_.reserve(1);
-        co_await parts_.pace.turn();
+        transfer = co_await parts_.pace.transferTurn(kBlockBytes);
       }
       if (state.generation() != pass.generation) break;
       (void)co_await reconcileIn(id, one.first, pass.setbacks);

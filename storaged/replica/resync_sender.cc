@@ -163,7 +163,6 @@ Task<Errno> ResyncSender::sendInOrder(std::vector<BlockId> blocks, size_t atOnce
   auto result = Errno::OK;
   for (size_t i = 0; i < blocks.size(); i += atOnce) {
     if (atOnce > 1 && i % kReadAheadBlocks == 0) co_await readAhead(slice(i, kReadAheadBlocks));
-    co_await pace_.turn();
     kj::Vector<kj::Promise<Errno>> sends;
     for (auto block : slice(i, atOnce)) sends.add(sendBlock(block, goal));
     auto all = kj::joinPromises(sends.releaseAsArray());
@@ -189,6 +188,9 @@ Task<void> ResyncSender::readAhead(std::vector<BlockId> blocks) {
 }
 
 Task<Errno> ResyncSender::sendBlock(BlockId block, Goal goal) {
+  co_await parts_.store.prefetch(block);
+  auto stored = parts_.store.find(block).orDefault(StoredBlock());
+  auto turn = co_await pace_.transferTurn(isCold(block, stored) ? kUnitBytes : stored.length);
   auto bad = parts_.bad.stillBad(block);
   if (bad != nullptr && bad->triedMs && !bad->lost)
     co_return Errno::CORRUPT;  // BadBlocks tries again
