@@ -16,7 +16,8 @@ bool RepairPace::isThrottled() {
   if (passed >= kLookMs) {
     auto served = served_();
     // What they did long ago says nothing; so a short repair is over before it is slowed down.
-    if (passed < kPeriodMs && (served - seen_) * 1000 >= kBusyPerSec * passed)
+    isLoadKnown_ = passed < kPeriodMs;
+    if (isLoadKnown_ && (served - seen_) * 1000 >= kBusyPerSec * passed)
       busyUntilMs_ = now + kBusyForMs;
     lookedMs_ = now;
     seen_ = served;
@@ -26,8 +27,8 @@ bool RepairPace::isThrottled() {
 
 Task<kj::Own<Admission::Room>> RepairPace::transferTurn(uint32_t bytes) {
   kj::Own<Admission::Room> room;
-  if (isThrottled()) room = co_await transfers_.reserve(bytes);
-  co_await within(80);
+  if (isThrottled() || !isLoadKnown_) room = co_await transfers_.reserve(bytes);
+  co_await within(75);
   co_return kj::mv(room);
 }
 

@@ -25,7 +25,7 @@ class RepairPace {
   Task<void> conversionTurn() { return within(50); }  // no redundancy depends on it
   Task<kj::Own<Admission::Room>> transferTurn(uint32_t bytes);
   // Held while a block is copied or rebuilt; null on an idle store. Few are under way at once, and none
-  // begins in the last fifth of the part, so that they end with it.
+  // begins in the last quarter of the part, so that they end with it.
 
  private:
   bool isThrottled();
@@ -36,6 +36,7 @@ class RepairPace {
   kj::Function<uint64_t()> served_;
   uint64_t lookedMs_ = 0, seen_ = 0;  // bootMs; what `served` said then
   uint64_t busyUntilMs_ = 0;
+  bool isLoadKnown_ = false;  // not in the first half second after a pause
   Admission transfers_{2 * uint64_t{kBlockBytes}, UINT32_MAX};
 };
 

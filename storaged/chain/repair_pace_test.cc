@@ -44,13 +44,17 @@ TEST(RepairPace, ManyTransfersAtOnceKeepToTheShare) {
   SimWorld world(1);
   auto process = world.machine("store").process("/data");
   auto& clock = process->env.clock;
+  while (clock.wallTime().sec % 4 != 3) world.pass(10);
+  world.pass(1000);  // to the start of a period
   auto began = clock.bootMs();
   RepairPace pace(clock, 25, [&]() { return clock.bootMs(); });
   Admission disk(1, kStreams);
   kj::Vector<kj::Promise<void>> streams;
   for (int i = 0; i < kStreams; ++i) streams.add(copyBlocks(pace, disk, clock));
+  world.pass(1500);
+  EXPECT_EQ(disk.bytesHeld(), 0U);  // not even the first ones all begin at once
   kj::joinPromises(streams.releaseAsArray()).wait(world.scope);
-  EXPECT_NEAR(100.0 * kStreams * 1000 / static_cast<double>(clock.bootMs() - began), 23, 2);
+  EXPECT_NEAR(100.0 * kStreams * 1000 / static_cast<double>(clock.bootMs() - began), 22, 3);
 }
 
 }  // namespace
