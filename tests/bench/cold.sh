@@ -1,38 +1,43 @@
 #!/bin/bash
-# Cold data (4+2) beside three replicas, on one cluster of seven stores: space, sequential reads, also with two stores down, the first write
+# Cold data (4+2) beside three replicas, on one cluster of nine stores: space, sequential reads, also with two stores down, the first write
 # to a block, what a client gets while data is converted or rebuilt, and how soon space returns.
 #
-#   tests/bench/cold.sh     with files of SIZE_MIB (2048); each sample of the client takes three times SAMPLE_SEC (8)
+#   tests/bench/cold.sh     with files of SIZE_MIB (4096), on a secure group; DFS_PROFILE=single: without TLS
 #
 # Needs root, fio, eight times that size of disk, and a machine on which nothing else runs: it drops the page cache, unless CACHED is set.
-: "${DFS_PROFILE:=single}"
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
 . "$here/lib/cold.sh"
-size=${SIZE_MIB:-2048}
-DFS_BACKUP_EVERY=0 up_machines 7 --replicas 3 --mounts 2
+size=${SIZE_MIB:-4096} turn=0
+DFS_BACKUP_EVERY=0 up_machines 9 --replicas 3 --mounts 2
 "$DFS" keep "$M1" --days 0 > /dev/null
 mkdir "$M1"/{cold,replicas}
 
 write() { fio --name=x --filename="$M1/$1" --size="$2M" --rw=write --bs=1M --fallocate=none --end_fsync=1 > /dev/null; }
 ratio() { awk "BEGIN { printf \"%.3f times the data\", $1 / 1024 / $size }"; } # KIB
 drop_caches() { [ -n "${CACHED:-}" ] || { sync && echo 3 > /proc/sys/vm/drop_caches; }; }
-client() { # WORDS
-  local job
-  printf 'client %s, KiB/s:' "$1"
-  for job in write:1M read:1M randread:4k; do
-    fio --name=x --filename="$M1/work" --rw="${job%:*}" --bs="${job#*:}" --direct=1 --time_based --runtime="${SAMPLE_SEC:-8}" --minimal |
-      awk -F';' -v job="$job" '{ printf "  %s %d", job, $7 + $48 }'
-  done
-  echo
+client_jobs=(write:1M read:1M randread:4k)
+sample() { # JOB: its KiB/s during one period of the repair throttle (H5)
+  fio --name=x --filename="$M1/work" --rw="${1%:*}" --bs="${1#*:}" --direct=1 --time_based --runtime=4 --minimal | awk -F';' '{ print $7 + $48 }'
 }
-beside_client() { # WORDS CONDITION...: up to five samples, of which the last may outlast the work
-  local start=$SECONDS samples=0
-  until "${@:2}"; do
-    if ((++samples <= 5)); then client "while $1"; else sleep 1; fi
-  done
+idle_samples() { # WORK
+  local job
+  for job in "${client_jobs[@]}" "${client_jobs[@]}"; do sample "$job" >> "$ROOT/$1.$job.idle"; done
+}
+beside_client() { # WORK CONDITION...: samples until that holds. The one that outlasts the work does not count
+  local start=$SECONDS job speed
+  while job=${client_jobs[turn++ % 3]} && speed=$(sample "$job") && ! "${@:2}"; do echo "$speed" >> "$ROOT/$1.$job.busy"; done
   echo "$1 took at most $((SECONDS - start)) s"
-  client afterwards
+  until_true 1800 status_lacks 'CHAINS_SHORT\|DATA_MOVING\|STORE_SYNCING' || fail "$(ask status)"
+  idle_samples "$1"
+}
+slowdown() { # WORK
+  local job
+  for job in "${client_jobs[@]}"; do
+    awk -v title="$1, $job" '{ busy = NR > FNR; sum[busy] += $1 / 1024; count[busy]++ } END {
+      printf "%s, MiB/s: idle %.1f (%d samples), meanwhile %.1f (%d): %.0f %% slower\n", title, sum[0] / count[0], count[0],
+        sum[1] / count[1], count[1], 100 - 100 * sum[1] / count[1] / (sum[0] / count[0]) }' "$ROOT/$1.$job".{idle,busy}
+  done
 }
 reads() { # WORDS
   local kind
@@ -50,26 +55,29 @@ first_writes() { # KIND
   python3 - "$M1/$1/data" "$1" <<'PYTHON'
 import os, sys, time
 fd, times = os.open(sys.argv[1], os.O_WRONLY), []
-for at in range(8192, os.fstat(fd).st_size, 8 << 20)[:50]:
+for at in range(8192, os.fstat(fd).st_size, 8 << 20)[:200]:
     start = time.monotonic()
     os.pwrite(fd, b'x' * 4096, at)
     os.fsync(fd)
     times.append((time.monotonic() - start) * 1000)
-print(f'first write and fsync, {sys.argv[2]}: median {sorted(times)[len(times) // 2]:.1f} ms, worst {max(times):.1f} ms')
+times.sort()
+print(f'first write and fsync, {sys.argv[2]}, ms: median {times[len(times) // 2]:.1f}, 95th percentile {times[len(times) * 95 // 100]:.1f},',
+      f'worst {times[-1]:.1f}')
 PYTHON
 }
 degraded_stripes() { ask status --json | jq -e ".stripes.degraded $1" > /dev/null; } # COMPARISON
 
-write work $((size / 4))
+write work 512
 write replicas/data "$size"
 others=$(stored_kib)
 write cold/data "$size"
 echo "space of replicas: $(ratio $(($(stored_kib) - others)))"
-for _ in 1 2; do client before; done
+idle_samples converting
 policy set "$M1/cold" --cold 4+2 --after 0 --yes
 has_begun() { ! has_code replicas "$M1/cold/data"; }
 until_true 120 has_begun || fail "nothing is converted"
-beside_client converting has_code 4+2 "$M1/cold/data"
+beside_client converting stores_at_most $((others + size * 1024 * 155 / 100))
+slowdown converting
 until_true 30 stores_at_most $((others + size * 1024 * 151 / 100)) || true
 echo "space of 4+2: $(ratio $(($(stored_kib) - others)))"
 
@@ -80,12 +88,20 @@ for store in store1 store2; do
 done
 until_true 60 degraded_stripes '> 0' || fail "the stores are not missed"
 reads "with two stores down"
-dev start store1
-ask node maintain store1 --end > /dev/null
-sleep 10
-ask node remove store2 --force --yes > /dev/null
-rm -r "$ROOT/c/store2"
-beside_client rebuilding degraded_stripes '== 0'
+for store in store1 store2; do
+  dev start $store
+  ask node maintain $store --end > /dev/null
+done
+await_consistent
+idle_samples rebuilding
+for store in store1 store2 store3; do
+  dev kill $store
+  until_true 60 degraded_stripes '> 0' || fail "$store is not missed"
+  rm -r "$ROOT/c/$store/segments"
+  ask node remove $store --force --yes > /dev/null
+  beside_client rebuilding degraded_stripes '== 0'
+done
+slowdown rebuilding
 until_true 1800 is_consistent || fsck_clean
 
 first_writes replicas
