@@ -82,7 +82,7 @@ trusted network.
 
 *--repair-share* _PERCENT_
 	Share of time for copying to other stores and for scrubbing while clients are active (25). On an idle store there is no limit.
-	Converting cold data gets half of this share.
+	Below 100, converting cold data gets half of this share.
 
 *--scrub-days* _N_
 	Verify every block within this many days (14), more slowly while serving clients, and repair bad replicas from good ones. When a bad

@@ -5,6 +5,7 @@ namespace {
 
 constexpr uint64_t kPeriodMs = 4'000;
 constexpr uint64_t kLookMs = 500;
+constexpr uint64_t kTransferMsMax = 3'000;
 constexpr uint64_t kBusyPerSec = 10;    // requests
 constexpr uint64_t kBusyForMs = 2'000;  // clients that repairs have slowed down are still there
 
@@ -25,11 +26,12 @@ bool RepairPace::isThrottled() {
   return now < busyUntilMs_ && percent_ < 100;
 }
 
-Task<kj::Own<Admission::Room>> RepairPace::transferTurn(uint32_t bytes) {
-  kj::Own<Admission::Room> room;
-  if (isThrottled() || !isLoadKnown_) room = co_await transfers_.reserve(bytes);
+Task<RepairPace::Transfer> RepairPace::transferTurn(uint32_t bytes) {
+  if (!isThrottled() && isLoadKnown_) co_return Transfer();
+  auto room = co_await transfers_.reserve(bytes);
   co_await within(75);
-  co_return kj::mv(room);
+  auto limit = clock_.timer().afterDelay(kTransferMsMax * kj::MILLISECONDS);
+  co_return kj::heap<kj::Promise<void>>(limit.attach(kj::mv(room)).eagerlyEvaluate(nullptr));
 }
 
 Task<void> RepairPace::within(uint32_t percentOfPart) {

@@ -23,9 +23,10 @@ class RepairPace {
 
   Task<void> turn() { return within(100); }           // before each local read
   Task<void> conversionTurn() { return within(50); }  // no redundancy depends on it
-  Task<kj::Own<Admission::Room>> transferTurn(uint32_t bytes);
+  using Transfer = kj::Own<kj::Promise<void>>;
+  Task<Transfer> transferTurn(uint32_t bytes);
   // Held while a block is copied or rebuilt; null on an idle store. Few are under way at once, and none
-  // begins in the last quarter of the part, so that they end with it.
+  // begins in the last quarter of the part, so that they end with it. One that hangs stops counting.
 
  private:
   bool isThrottled();

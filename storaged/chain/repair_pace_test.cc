@@ -57,5 +57,18 @@ TEST(RepairPace, ManyTransfersAtOnceKeepToTheShare) {
   EXPECT_NEAR(100.0 * kStreams * 1000 / static_cast<double>(clock.bootMs() - began), 22, 3);
 }
 
+TEST(RepairPace, TransfersThatHangHoldUpOthersForOnePeriod) {
+  SimWorld world(1);
+  auto process = world.machine("store").process("/data");
+  auto& clock = process->env.clock;
+  RepairPace pace(clock, 25, [&]() { return clock.bootMs(); });
+  auto first = pace.transferTurn(kBlockBytes).wait(world.scope);
+  auto second = pace.transferTurn(kBlockBytes).wait(world.scope);
+  kj::Promise<RepairPace::Transfer> third = pace.transferTurn(kBlockBytes);
+  EXPECT_FALSE(third.poll(world.scope));
+  world.pass(7000);  // with the wait for the next part
+  EXPECT_TRUE(third.poll(world.scope));
+}
+
 }  // namespace
 }  // namespace dfs

@@ -248,7 +248,7 @@ Task<Errno> BlockReconciler::put(Holding& to, Manifest manifest, Bytes data, boo
 
 Task<Errno> BlockReconciler::seal(Holding& at, bool sealed) {
   auto err = co_await parts_.client.seal(address(at), at.fragment->ref, sealed);
-  if (err == Errno::OK) at.fragment->sealedIn = sealed ? seen_.epoch : 0;
+  if (err == Errno::OK && at.fragment) at.fragment->sealedIn = sealed ? seen_.epoch : 0;
   co_return err;
 }
 

@@ -92,7 +92,8 @@ Task<void> StripeMonitor::pass(StripeId id) {
     co_await comparePage(pass);
     auto work = std::exchange(pass.work, {});
     for (const auto& one : work) {
-      kj::Own<Admission::Room> turn, transfer;
+      kj::Own<Admission::Room> turn;
+      RepairPace::Transfer transfer;
       if (one.second.needsReading) {
         turn = co_await pacedTurns_.reserve(1);
         transfer = co_await parts_.pace.transferTurn(kBlockBytes);
