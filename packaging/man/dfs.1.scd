@@ -905,14 +905,15 @@ A storage policy sets the replica count and the class of disks for a directory t
 	Waits until no file below _DIR_ is misplaced, and the chains of their pools have all replicas in service. Exit code 1: files are
 	misplaced, and no *apply* has been running for 3 seconds. Exit code 7: the timeout has passed, or without one, an hour without progress.
 	A walk of the tree that has begun is finished first. A restricted machine sees only misplaced files, and waits while they get fewer.
-	It also waits until no data is due to become cold or to return to replicas, under any policy that applies in _DIR_.
+	It also waits until no data is due to become cold or to return to replicas, under any policy that applies in _DIR_. If they have
+	cold data, all of the cluster's stripes must be known to be complete, which a restricted machine does not check.
 
 *--json*
 	Print JSON, and never ask. *set*, *rm*, *show*, *ls*: path, replicas (0: the cluster's count), class, obstacle. All but *ls*:
 	effectiveReplicas, bytes, bytesFree, diskFailures, hostFailures. *set*, *rm*: unconvertedBytesMax. *show*, *ls*: misplacedBytes,
 	underReplicatedBytes, scanned (false: these may be too low). *show*: default, own, source.
 	*apply*, *wait*: path, and of the misplaced data files, bytes and underReplicatedBytes. *apply*: convertedFiles, convertedBytes,
-	skipped, skippedPaths (the first 1,000). *wait*: met, incompleteChains, incompleteStripes, applyRunning, coldBytes, dueBytes.
+	skipped, skippedPaths (the first 1,000). *wait*: met, incompleteChains, awaitsStripes, applyRunning, coldBytes, dueBytes.
 
 	For cold data, *set*, *rm*, *show*, *ls*: cold, afterSec. All but *ls*, unless it is off: coldSpaceBytes, coldSpaceBytesFree,
 	coldDiskFailures, coldHostFailures, nameServerFailures, canHeal, coldObstacle. *show*, *ls*: coldBytes, savedBytes, waitingBytes,

@@ -227,6 +227,11 @@ Task<void> showPolicy(Job& job, const FileOptions& options, Operand operand) {
   auto directory = co_await job.findDirectory(operand, kToSearch);
   auto found = co_await policyAt(job, directory->ino, operand);
   auto plan = co_await planPolicy(job, directory->ino, found.policy, operand);
+  auto mayList = co_await job.tree().may(*directory, kToRead);
+  if (mayList != Errno::OK) {
+    found.coldProgress = {};
+    found.hidesColdProgress = true;
+  }
   bool isDefault = !found.directory;
   std::string source;
   if (!isDefault) source = co_await pathOfAncestor(job, directory, operand, found.directory);

@@ -57,7 +57,7 @@ class PolicyWait {
   Task<void> remind(InodeId top);
   void giveUpIfFutile();
   std::string reason() const;
-  uint64_t incompleteStripes() const { return cold_.counts.coldBytes == 0 ? 0 : stripes_; }
+  bool awaitsStripes() const { return mayLackFragments_ && cold_.counts.coldBytes != 0; }
   uint64_t nowMs() const { return job_.remote().env().clock.bootMs(); }
 
   Job& job_;
@@ -66,7 +66,8 @@ class PolicyWait {
   LeaderCalls leader_;
   kj::Own<PlacementSurvey> survey_;
   uint64_t chains_ = 0;
-  uint64_t stripes_ = 0;  // that lack fragments, in the whole cluster
+  bool mayLackFragments_ = false;  // anywhere in the cluster
+  uint64_t fragmentBytes_ = 0;
   ColdProgress cold_;  // of all policies that apply in the tree
   bool isColdCounted_ = false;
   std::optional<uint64_t>
@@ -97,9 +98,11 @@ Task<void> PolicyWait::lookAtCluster() {
   }
   auto chains = incompleteChains(cluster, survey_->inUse);
   if (chains < std::exchange(chains_, chains)) progressMs_ = nowMs();
-  auto all = cluster.status.stripes.value_or(status::Stripes());
-  auto stripes = all.degraded + all.unavailable;
-  if (stripes < std::exchange(stripes_, stripes)) progressMs_ = nowMs();
+  auto bytes = cluster.status.stripes.value_or(status::Stripes()).fragmentBytes;
+  if (bytes > std::exchange(fragmentBytes_, bytes) && awaitsStripes()) progressMs_ = nowMs();
+  mayLackFragments_ = std::ranges::any_of(cluster.status.health.issues, [](auto& issue) {
+    return issue.code.starts_with("STRIPES_") || issue.code == "MANIFESTS_RECOVERING";
+  });
   isApplyRunning_ =
       std::ranges::any_of(cluster.status.sessions, [](const status::Session& session) {
         return session.attached && session.what.starts_with(kApplySession);
@@ -145,8 +148,7 @@ std::string PolicyWait::reason() const {
     return "the conversion of " + sizeText(static_cast<double>(due)) +
            (cold_.obstacle.empty() ? "" : "; " + cold_.obstacle);
   }
-  if (chains_ == 0 && incompleteStripes() != 0)
-    return "the repair of " + counted(stripes_, "stripe", "stripes") + "; see `dfs status`";
+  if (chains_ == 0 && awaitsStripes()) return "the repair of cold data; see `dfs status`";
   if (chains_ == 0) return "the name server to count the cold data";
   return "the repair of " + counted(chains_, "chain", "chains") + "; see `dfs status`";
 }
@@ -182,7 +184,7 @@ Task<void> PolicyWait::run(HeldInode top) {
     if (survey_->unseen > 0) failCommand(kExitPartial, survey_->unseenText());
     if (seesCluster_) co_await lookAtCluster();
     co_await lookAtColdData(top->ino);
-    if (survey_->files == 0 && chains_ + incompleteStripes() == 0 && isColdCounted_ &&
+    if (survey_->files == 0 && chains_ == 0 && !awaitsStripes() && isColdCounted_ &&
         cold_.counts.dueBytes() == 0)
       co_return;
     giveUpIfFutile();
@@ -201,7 +203,7 @@ JsonRecord PolicyWait::record() const {
   record.number("files", survey_->files).number("bytes", survey_->bytes);
   record.number("underReplicatedBytes", survey_->underReplicatedBytes);
   record.number("coldBytes", cold_.counts.coldBytes).number("dueBytes", cold_.counts.dueBytes());
-  record.number("incompleteStripes", incompleteStripes());
+  record.flag("awaitsStripes", awaitsStripes());
   return record.number("incompleteChains", chains_).flag("applyRunning", isApplyRunning_);
 }
 

@@ -32,7 +32,7 @@ ends_with 8 'refused without --force' ask node remove "${down[0]}" --yes
 dev start "${down[0]}"
 await_listed ""
 matches_model "$M2"
-equal "$(fields .incompleteStripes policy wait "$M1/d" --timeout 0s 2> /dev/null)" 1
+equal "$(fields .awaitsStripes policy wait "$M1/d" --timeout 0s 2> /dev/null)" true
 dev start "${down[1]}"
 await_consistent
 

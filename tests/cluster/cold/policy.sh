@@ -33,7 +33,8 @@ equal "$(fields '.coldBytes, .savedBytes, .skippedBytes' policy show tree/archiv
 until_true 25 has_cold tree/work 2
 ends_with 0 '2+1 at once  *6.0 MiB cold, 3.0 MiB saved' "$DFS" policy ls
 ends_with 0 'cold_bytes{path="/tree/archive",state="cold"} 6' status_page -f "http://$(of_leader http)/metrics"
-chmod 700 tree/archive
+chmod 711 tree/archive
+ends_with 0 'data  *not shown' user_dfs 1500 policy show tree/archive
 ends_with 0 '2+1 at once  *not shown' user_dfs 1500 policy ls tree
 chmod 755 tree/archive
 ends_with 0 '6.0 MiB cold' user_dfs 1500 policy ls tree
