@@ -21,8 +21,7 @@ struct DirectoryPolicy {
   bool isScanned = false;             // otherwise these two may be too low
   ColdRule cold = {};
   ColdProgress coldProgress = {};
-  bool hidesColdProgress =
-      false;  // it would tell a restricted machine of files outside its subtree
+  bool hidesFigures = false;  // they count files that this user or machine may not list
 };
 
 struct PolicyPlan {

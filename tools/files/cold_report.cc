@@ -64,7 +64,7 @@ std::string coldFigures(const DirectoryPolicy& found) {
   auto& progress = found.coldProgress;
   if (progress.counts != ColdCounts()) return coldCountsText(progress.counts);
   if (!found.cold) return "";
-  if (found.hidesColdProgress) return "not shown to you";
+  if (found.hidesFigures) return "not shown to you";
   return progress.countedAgoMs == 0 ? "no data" : "not counted yet";
 }
 
@@ -87,7 +87,7 @@ void addColdOutlook(const PolicyPlan& plan, JsonRecord& record) {
 }
 
 void addColdProgress(const DirectoryPolicy& found, JsonRecord& record) {
-  if (found.hidesColdProgress) return;
+  if (found.hidesFigures) return;
   auto& [counts, obstacle, countedAgoMs] = found.coldProgress;
   record.number("coldBytes", counts.coldBytes).signedNumber("savedBytes", counts.savedBytes);
   record.number("waitingBytes", counts.waitingBytes);

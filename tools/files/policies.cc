@@ -64,7 +64,15 @@ JsonRecord withScanResult(JsonRecord record, const DirectoryPolicy& found) {
   return record.flag("scanned", found.isScanned);
 }
 
+void hideFigures(DirectoryPolicy& found) {  // as the name server does in a list
+  found.isScanned = found.isScanned && found.misplacedBytes == 0;
+  found.misplacedBytes = found.underReplicatedBytes = 0;
+  found.coldProgress = {};
+  found.hidesFigures = true;
+}
+
 std::string misplacedText(const DirectoryPolicy& found) {
+  if (found.hidesFigures) return "not shown to you";
   if (found.misplacedBytes == 0) return found.isScanned ? "none" : "not counted yet";
   auto text = (found.isScanned ? "" : "at least ") + amountOf(found.misplacedBytes);
   if (found.underReplicatedBytes == 0) return text;
@@ -228,10 +236,7 @@ Task<void> showPolicy(Job& job, const FileOptions& options, Operand operand) {
   auto found = co_await policyAt(job, directory->ino, operand);
   auto plan = co_await planPolicy(job, directory->ino, found.policy, operand);
   auto mayList = co_await job.tree().may(*directory, kToRead);
-  if (mayList != Errno::OK) {
-    found.coldProgress = {};
-    found.hidesColdProgress = true;
-  }
+  if (mayList != Errno::OK) hideFigures(found);
   bool isDefault = !found.directory;
   std::string source;
   if (!isDefault) source = co_await pathOfAncestor(job, directory, operand, found.directory);

@@ -135,7 +135,7 @@ Task<void> PolicyWait::lookAtColdData(InodeId top) {
     cold_.counts += one.coldProgress.counts;
     cold_.countedAgoMs = std::max(cold_.countedAgoMs, one.coldProgress.countedAgoMs);
     if (cold_.obstacle.empty()) cold_.obstacle = one.coldProgress.obstacle;
-    if (one.hidesColdProgress && std::exchange(seesColdData_, false))
+    if (one.hidesFigures && std::exchange(seesColdData_, false))
       job_.progress().say("dfs: this machine may not see the cold data of the enclosing policy");
   }
   isColdCounted_ = cold_.countedAgoMs <= askedMs - committedMs_.value_or(beganMs_);

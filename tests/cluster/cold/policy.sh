@@ -35,6 +35,7 @@ ends_with 0 '2+1 at once  *6.0 MiB cold, 3.0 MiB saved' "$DFS" policy ls
 ends_with 0 'cold_bytes{path="/tree/archive",state="cold"} 6' status_page -f "http://$(of_leader http)/metrics"
 chmod 711 tree/archive
 ends_with 0 'data  *not shown' user_dfs 1500 policy show tree/archive
+ends_with 0 'misplaced  not shown' user_dfs 1500 policy show tree/archive
 ends_with 0 '2+1 at once  *not shown' user_dfs 1500 policy ls tree
 chmod 755 tree/archive
 ends_with 0 '6.0 MiB cold' user_dfs 1500 policy ls tree
