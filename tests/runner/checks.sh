@@ -39,11 +39,14 @@ skipped_parts() { # NAME. stdin: its output
 
 prerequisite() { passed_before='' check "$@"; } # for what later checks need, which a resumed run therefore repeats
 
-side_by_side() ( # [JOBS]. stdin: NAME TAB COMMAND, one a line. So many at a time, or one per core
+side_by_side() ( # [JOBS [ALONE]]. stdin: NAME TAB COMMAND, one a line. So many at a time, or one per core
+  alone=${2:-^$} # a regular expression for the names beside which no other runs
   any=
   while IFS=$'\t' read -r name command; do
     while [ "$(jobs -rp | wc -l)" -ge "${1:-$(nproc)}" ]; do wait -n; done
+    [[ ! $name =~ $alone ]] || wait
     check "$name" eval "$command" &
+    [[ ! $name =~ $alone ]] || wait
     any=yes
   done
   wait

@@ -44,6 +44,7 @@ cluster_jobs() { # TIERS usual|every|PROFILE [PART-OF-NAME]
 
 cluster_tests() { # as cluster_jobs. They mostly wait, so more run than there are cores
   local jobs=$(($(nproc) + 2))
+  local alone='^80-posix \((sync|watched)\)$' # with changes sent one by one, its four runs need two cores to end within their limit
   [ "$1" != long ] || jobs=$(nproc)
-  cluster_jobs "$@" | DFS_BUILD=$PWD/build/release side_by_side "$jobs"
+  cluster_jobs "$@" | DFS_BUILD=$PWD/build/release side_by_side "$jobs" "$alone"
 }

@@ -107,6 +107,14 @@ echo >> a_test.cc
 run 0 release
 called 10-both
 
+echo "a script that runs alone"
+for name in 79-before 80-posix 81-after; do
+  stub "tests/cluster/$name.sh" 'mkdir "$work/busy" && sleep 1 && rmdir "$work/busy"'
+  sed -i "1i $name ci - watched" tests/cluster/tiers.txt
+done
+run 0 watched
+called 79-before 80-posix 81-after
+
 echo "a row without a script"
 rm tests/cluster/heavy.sh
 run 1 one table
