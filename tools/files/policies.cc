@@ -65,7 +65,7 @@ JsonRecord withScanResult(JsonRecord record, const DirectoryPolicy& found) {
 }
 
 void hideFigures(DirectoryPolicy& found) {  // as the name server does in a list
-  found.isScanned = found.isScanned && found.misplacedBytes == 0;
+  found.isScanned = false;
   found.misplacedBytes = found.underReplicatedBytes = 0;
   found.coldProgress = {};
   found.hidesFigures = true;

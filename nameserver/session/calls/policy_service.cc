@@ -109,8 +109,9 @@ Task<Errno> PolicyService::serve(TreeClient client, Rpc::PoliciesParams::Reader 
     describe({directory, meta::ownPolicy(store, directory).value()}, scanned, list[i]);
     list[i].setPath(meta::bytesOf(path));
     // As with quotas, the usage of a directory is shown to those who can list it.
-    if (!user.may(meta::heldInode(store, directory), meta::kMayRead | meta::kMaySearch))
-      hideFigures(list[i], true);
+    if (user.may(meta::heldInode(store, directory), meta::kMayRead | meta::kMaySearch)) continue;
+    hideFigures(list[i], true);
+    list[i].setIsScanned(false);  // true would tell that nothing is misplaced
   }
   co_return Errno::OK;
 }

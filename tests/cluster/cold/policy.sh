@@ -37,6 +37,8 @@ chmod 711 tree/archive
 ends_with 0 'data  *not shown' user_dfs 1500 policy show tree/archive
 ends_with 0 'misplaced  not shown' user_dfs 1500 policy show tree/archive
 ends_with 0 '2+1 at once  *not shown' user_dfs 1500 policy ls tree
+equal "$(user_dfs 1500 policy show tree/archive --json | jq '.entries[].scanned')" false # true would mean that nothing is misplaced
+equal "$(user_dfs 1500 policy ls tree --json | jq '.entries[] | select(.path == "tree/archive").scanned')" false
 chmod 755 tree/archive
 ends_with 0 '6.0 MiB cold' user_dfs 1500 policy ls tree
 gateway web
