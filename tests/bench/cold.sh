@@ -54,15 +54,17 @@ first_writes() { # KIND
   drop_caches
   python3 - "$M1/$1/data" "$1" <<'PYTHON'
 import os, sys, time
+def stolen_ms():  # by the hypervisor, from all cores together
+    return int(open('/proc/stat').readline().split()[8]) * 1000 // os.sysconf('SC_CLK_TCK')
 fd, times = os.open(sys.argv[1], os.O_WRONLY), []
 for at in range(8192, os.fstat(fd).st_size, 8 << 20)[:200]:
-    start = time.monotonic()
+    stolen, start = stolen_ms(), time.monotonic()
     os.pwrite(fd, b'x' * 4096, at)
     os.fsync(fd)
-    times.append((time.monotonic() - start) * 1000)
-times.sort()
+    times.append(((time.monotonic() - start) * 1000, stolen_ms() - stolen))
+times, stolen = zip(*sorted(times))
 print(f'first write and fsync, {sys.argv[2]}, ms: median {times[len(times) // 2]:.1f}, 95th percentile {times[len(times) * 95 // 100]:.1f},',
-      f'worst {times[-1]:.1f}')
+      f'worst {times[-1]:.1f}; CPU steal, ms: mean {sum(stolen) / len(stolen):.1f}, during the worst {stolen[-1]}')
 PYTHON
 }
 degraded_stripes() { ask status --json | jq -e ".stripes.degraded $1" > /dev/null; } # COMPARISON
