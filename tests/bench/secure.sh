@@ -14,6 +14,7 @@ libraries() {
   "$ROOT/tls_libraries" "$ROOT/certificate" "$ROOT/key"
 }
 
+export DFS_NO_LOCAL_SOCKET=true # or data would bypass TCP and TLS
 cluster=$ROOT/bench pids=()
 start() { # [--closed]. Not by `dfs dev`, whose open clusters use Unix sockets
   local n common=(--config /dev/null --log-level error)
