@@ -298,6 +298,12 @@ int raftCoreTimeout(RaftCore* core, uint64_t nowMs, RaftCoreUpdate* update) {
     core->raft.candidate_state.in_pre_vote = true;
     core->raft.candidate_state.disrupt_leader = false;
   }
+  // Guard: a leader counts a follower as unreachable if it was silent since the previous timeout, however recent that was, and then
+  // holds its next entry until a heartbeat is due. Look back far enough to see the answer to the last heartbeat.
+  uint64_t lookBackMs = 2 * (uint64_t)core->raft.heartbeat_timeout;
+  if (raftCoreLeads(core) && nowMs < core->raft.election_timer_start + lookBackMs) {
+    core->raft.election_timer_start = nowMs > lookBackMs ? nowMs - lookBackMs : 0;
+  }
   return step(core, nowMs, &event, update);
 }
 
