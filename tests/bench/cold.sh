@@ -67,6 +67,11 @@ print(f'first write and fsync, {sys.argv[2]}, ms: median {times[len(times) // 2]
       f'worst {times[-1]:.1f}; CPU steal, ms: mean {sum(stolen) / len(stolen):.1f}, during the worst {stolen[-1]}')
 PYTHON
 }
+disk_alone() { # what a first write stores, three replicas of a block, without DFS
+  fio --name=x --filename="$ROOT/plain" --rw=write --bs=12M --size=2400M --direct=1 --sync=dsync --fallocate=none --unlink=1 --output-format=json |
+    jq -r '.jobs[0].write.clat_ns | [.percentile["50.000000", "95.000000"], .max] | map(. / 1e6 | round) |
+      "synced write of 12 MiB, the disk alone, ms: median \(.[0]), 95th percentile \(.[1]), worst \(.[2])"'
+}
 degraded_stripes() { ask status --json | jq -e ".stripes.degraded $1" > /dev/null; } # COMPARISON
 
 write work 512
@@ -113,3 +118,4 @@ rm "$M1/cold/data"
 start=$SECONDS
 await_space 300 $((others + size * 1024 / 50))
 echo "the space of the deleted file is free after $((SECONDS - start)) s"
+disk_alone
