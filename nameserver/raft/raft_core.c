@@ -289,20 +289,30 @@ int raftCorePersisted(RaftCore* core, uint64_t nowMs, uint64_t index, RaftCoreUp
   return step(core, nowMs, &event, update);
 }
 
+static int stepLeaderTimeout(RaftCore* core, uint64_t nowMs, struct raft_event* event,
+                             RaftCoreUpdate* update) {
+  // Guard: libraft counts a follower as unreachable if it was silent since the previous timeout, however recent that was, and then
+  // holds its next entry until a heartbeat is due. Look back far enough to see the answer to the last heartbeat.
+  struct raft* r = &core->raft;
+  uint64_t startMs = r->election_timer_start, lookBackMs = 2 * (uint64_t)r->heartbeat_timeout;
+  if (nowMs < startMs + lookBackMs && nowMs >= lookBackMs) {
+    r->election_timer_start = nowMs - lookBackMs;
+  }
+  int rv = step(core, nowMs, event, update);
+  // Without a majority the same field tells when to step down, which must not come sooner.
+  if (r->election_timer_start < startMs) r->election_timer_start = startMs;
+  return rv;
+}
+
 int raftCoreTimeout(RaftCore* core, uint64_t nowMs, RaftCoreUpdate* update) {
   struct raft_event event;
   memset(&event, 0, sizeof event);
   event.type = RAFT_TIMEOUT;
+  if (raftCoreLeads(core)) return stepLeaderTimeout(core, nowMs, &event, update);
   if (raft_state(&core->raft) == RAFT_CANDIDATE && nowMs >= raft_timeout(&core->raft)) {
     // Guard: a failed election starts over with a pre-vote. Else a member that is cut off raises its term for ever.
     core->raft.candidate_state.in_pre_vote = true;
     core->raft.candidate_state.disrupt_leader = false;
-  }
-  // Guard: a leader counts a follower as unreachable if it was silent since the previous timeout, however recent that was, and then
-  // holds its next entry until a heartbeat is due. Look back far enough to see the answer to the last heartbeat.
-  uint64_t lookBackMs = 2 * (uint64_t)core->raft.heartbeat_timeout;
-  if (raftCoreLeads(core) && nowMs < core->raft.election_timer_start + lookBackMs) {
-    core->raft.election_timer_start = nowMs > lookBackMs ? nowMs - lookBackMs : 0;
   }
   return step(core, nowMs, &event, update);
 }

@@ -39,6 +39,7 @@ class ThreeCores {
       if (++nowMs_ >= raftCoreTimeoutMs(leader())) fireTimer();
     }
   }
+  void stall(uint64_t ms) { nowMs_ += ms; }
   void fireTimer() { step(1, raftCoreTimeout); }
   bool commitsAtOnce() {
     auto entry = command();
@@ -102,8 +103,18 @@ TEST(RaftCoreTimers, ALeaderThatIsCutOffStepsDownAfterTheElectionTimeout) {
   group.disconnect(3);
   group.pass(ThreeCores::kElectionMs);
   EXPECT_TRUE(raftCoreLeads(group.leader()));
-  group.pass(ThreeCores::kHeartbeatMs);
+  group.pass(uint64_t{2} * ThreeCores::kHeartbeatMs);
   EXPECT_FALSE(raftCoreLeads(group.leader()));
+}
+
+TEST(RaftCoreTimers, AfterAStallFollowersHaveTheWholeElectionTimeoutToAnswer) {
+  ThreeCores group;
+  group.disconnect(2);
+  group.disconnect(3);
+  group.stall(1'000);
+  group.fireTimer();
+  group.pass(ThreeCores::kElectionMs - 1);
+  EXPECT_TRUE(raftCoreLeads(group.leader()));
 }
 
 }  // namespace
