@@ -1,5 +1,7 @@
 #include "nameserver/session/base/fair_queue.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -55,7 +57,13 @@ uint32_t FairQueue::listingMax(SessionId id) {
 }
 
 uint32_t FairQueue::batchMax(SessionId id) {
-  return mustWait(id) ? kContendedBatchMax : 0;
+  if (mustWait(id)) return kContendedBatchMax;
+  // The limit reaches only the next batch, which alone could take a whole allowance.
+  auto halfUsed = timer_.now() + kAllowanceTime / 2;
+  auto isNearlyBusy = [&](const auto& one) { return one.second.repaid > halfUsed; };
+  bool expectsContention =
+      accounts_[id].repaid > halfUsed && std::ranges::count_if(accounts_, isNearlyBusy) > 1;
+  return expectsContention ? kContendedBatchMax : 0;
 }
 
 kj::Promise<FairQueue::Turn> FairQueue::listingTurn(SessionId id) {

@@ -40,6 +40,19 @@ TEST(FairQueue, OnlyBusySessionsWaitAndOnlyForEachOther) {
   EXPECT_FALSE(w.queue.mustWait(SessionId(1)));
 }
 
+TEST(FairQueue, BatchesShrinkBeforeTwoSessionsBecomeBusy) {
+  FairWorld w;
+  w.queue.charge(SessionId(1), FairQueue::kAllowanceWork * 3 / 4);
+  w.queue.charge(SessionId(3), FairQueue::kAllowanceWork / 4);
+  EXPECT_EQ(w.queue.batchMax(SessionId(1)), 0U);
+  w.queue.charge(SessionId(2), FairQueue::kAllowanceWork * 3 / 4);
+  EXPECT_NE(w.queue.batchMax(SessionId(1)), 0U);
+  EXPECT_FALSE(w.queue.mustWait(SessionId(1)));
+  EXPECT_EQ(w.queue.batchMax(SessionId(3)), 0U);
+  w.pass(600);
+  EXPECT_EQ(w.queue.batchMax(SessionId(1)), 0U);
+}
+
 TEST(FairQueue, SessionsGetEqualWorkHoweverTheyCall) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     FairWorld w(seed);
