@@ -4,7 +4,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kFirst = 4;  // questions, then the first page
-constexpr uint32_t kEach = 32;  // for another one: a page costs the name server about as much
+constexpr uint32_t kEach = 32;  // for another one: a full page costs the name server about as much
 constexpr uint32_t kPagesMax = 16;  // of names alone, while a program waits
 constexpr size_t kDirectoriesMax = 1000;
 // An entry of a page costs about a tenth of a lookup.
@@ -34,8 +34,10 @@ uint32_t DirectoryPrefetch::missed(InodeId directory) {
   auto& seen = directories_[directory];
   ++seen.questions;
   seen.hits += hits;
-  bool wasUsed = seen.hasPage && seen.hits >= kDirEntriesPerAnswerMax / 2;
-  bool isDue = wasUsed || seen.questions >= (seen.hasPage ? kEach : kFirst);
+  bool hasPage = seen.pageEntries > 0;
+  bool wasUsed = hasPage && seen.hits >= seen.pageEntries / 2;
+  auto pageCost = kEach * seen.pageEntries / kDirEntriesPerAnswerMax;
+  bool isDue = wasUsed || seen.questions >= kj::max(pageCost, kFirst);
   if (seen.listing) return 0;
   if (isDue && budget_.allows()) {
     seen.questions = seen.hits = 0;
@@ -44,7 +46,7 @@ uint32_t DirectoryPrefetch::missed(InodeId directory) {
     return 0;
   }
   // In a leased directory each lookup brings its file's lease instead.
-  bool isFirst = seen.questions == 1 && !seen.hasPage && !leases_.isExclusive(directory);
+  bool isFirst = seen.questions == 1 && !hasPage && !leases_.isExclusive(directory);
   auto room = firstMissBudget_.items();
   return isFirst && room >= kSmallDirectoryMin ? kj::min(room, kSmallDirectoryMax) : 0;
 }
@@ -85,7 +87,7 @@ Task<void> DirectoryPrefetch::list(InodeId directory) {
   if (found == directories_.end()) co_return;
   auto& seen = found->second;
   seen.listing = false;
-  seen.hasPage = true;
+  seen.pageEntries = got.kept ? got.answer.getEntries().size() : kDirEntriesPerAnswerMax;
   if (got.kept) seen.listedTo = got.upTo;
   // To its end: what is asked from now on is new, or was forgotten.
   if (got.answer.getAtEnd()) directories_.erase(found);

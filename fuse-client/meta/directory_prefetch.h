@@ -27,7 +27,7 @@ class DirectoryPrefetch {
  private:
   struct Seen {
     uint64_t questions = 0, hits = 0;  // since the last page was asked for
-    bool hasPage = false;
+    uint32_t pageEntries = 0;          // of the last page; a busy leader sends short ones
     uint64_t listedTo = 0;
     bool listing = false;
   };

@@ -167,6 +167,25 @@ TEST(SlowLeader, AUserWorksBesideTenMachinesThatCreateTinyFiles) {
   c.expectFair([&c](uint32_t i) { return c.createForever(i, true); });
 }
 
+TEST(SlowLeader, ShortenedListingsCostNoExtraLookups) {
+  // As `du` of a large directory on two machines at once.
+  constexpr uint32_t kFiles = 10'000;
+  SlowLeader c(3);
+  auto directory = c.get<InodeId>(c.makeDirectory(0, kRootInode, "large", kFiles));
+  c.pass(70'000);
+  auto statAll = [](Vfs& vfs, InodeId parent) -> Task<void> {
+    for (uint32_t n = 0; n < kFiles; ++n) {
+      auto attr = co_await vfs.lookup(parent, std::to_string(n));
+      EXPECT_TRUE(attr.ok());
+    }
+  };
+  auto before = c.nameCalls(1);
+  kj::Promise<void> other = statAll(c.vfs(2), directory);
+  c.finish(statAll(c.vfs(1), directory));
+  c.finish(kj::mv(other));
+  EXPECT_LE(c.nameCalls(1) - before, kFiles / 20);
+}
+
 struct DeepTree : SlowLeader {
   static constexpr uint32_t kLevels = 500, kFiles = 500;
 
