@@ -7,6 +7,7 @@ namespace {
 
 constexpr size_t kMissedDirectoriesMax = 1000;
 constexpr size_t kSiblingsMax = 256;
+constexpr size_t kNeighborsMin = 8;  // with fewer, the directory's numbers count as scattered
 constexpr size_t kSiblingsExaminedMax = 1024;
 constexpr uint32_t kSiblingBytesMax = 256U << 10;  // a larger one is too much for a weak guess
 
@@ -44,15 +45,27 @@ bool PrefetchCandidates::isDirectoryDue(InodeId directory) {
 
 std::vector<InodeId> PrefetchCandidates::siblings(InodeId ino, InodeId directory,
                                                   uint64_t bytesMax) {
+  // Files with close inode numbers are mostly close on disk, while a listing is in hash order.
   auto listing = cache_.listedPart(directory);
   auto entries = listing.entries;
-  size_t own = std::ranges::find(entries, ino, &MetadataCache::Listed::ino) - entries.begin();
-  // Without a complete listing they are looked for at the nearest inode numbers, on both sides.
-  auto nth = [&](size_t n) {
-    if (listing.isComplete) return entries[(own + n) % entries.size()].ino;
-    return InodeId(n % 2 == 1 ? ino.value + (n + 1) / 2 : ino.value - n / 2);
-  };
-  auto count = std::min(listing.isComplete ? entries.size() : SIZE_MAX, kSiblingsExaminedMax);
+  std::vector<InodeId> found;
+  if (!listing.isComplete || entries.size() > kSiblingsMax) {
+    found = wantedAmong(directory, kSiblingsExaminedMax, bytesMax, [ino](size_t n) {
+      return InodeId(n % 2 == 1 ? ino.value + (n + 1) / 2 : ino.value - n / 2);
+    });
+  }
+  if (listing.isComplete && found.size() < kNeighborsMin) {
+    size_t own = std::ranges::find(entries, ino, &MetadataCache::Listed::ino) - entries.begin();
+    found = wantedAmong(directory, std::min(entries.size(), kSiblingsExaminedMax), bytesMax,
+                        [&](size_t n) { return entries[(own + n) % entries.size()].ino; });
+  }
+  std::ranges::sort(found, {}, &InodeId::value);
+  return found;
+}
+
+std::vector<InodeId> PrefetchCandidates::wantedAmong(InodeId directory, size_t count,
+                                                     uint64_t bytesMax,
+                                                     kj::FunctionParam<InodeId(size_t)> nth) {
   std::vector<InodeId> found;
   for (size_t n = 1; n <= count && found.size() < kSiblingsMax; ++n) {
     auto known = cache_.smallFile(nth(n));

@@ -116,6 +116,17 @@ TEST(SmallReadHistories, M14ALargeDirectoryInAnyOrderTakesFewCalls) {
   EXPECT_LE(c.bytesFetched(), c.bytesUsed * 11 / 10);  // the last ones expire before they are read
 }
 
+TEST(SmallReadHistories, M14OfALargeDirectoryTheNeighborsOnDiskAreFetched) {
+  SmallFiles c;
+  c.makeTree(1, 600, 1'000);
+  c.find();
+  for (size_t i : {290, 300}) c.cat(c.files[i]);
+  c.pass(100);
+  auto before = c.storeCalls(1);
+  for (size_t i = 205; i < 400; i += 10) c.cat(c.files[i]);
+  EXPECT_EQ(c.storeCalls(1), before);
+}
+
 TEST(SmallReadHistories, M14TwoFilesOfEachDirectoryDoNotPullInTheRest) {
   SmallFiles c(8U << 20);
   c.makeTree(150, 6, 8'000);
