@@ -144,7 +144,7 @@ step() {
   secs=$(awk -v a="$t0" -v b="$t1" 'BEGIN{printf "%.3f",b-a}')
   if [ $rc -ne 0 ]; then
     sed "s/^/    /" "$tmp/err" | tail -3 >&2
-    emit "$name" null "$unit" "$secs" "exit status $rc: $(tail -1 "$tmp/err" | tr -d '"\\' | cut -c1-120)"
+    emit "$name" null "$unit" "$secs" "exit status $rc: $(tail -1 "$tmp/err" | tr -cd '[:print:]' | tr -d '"\\' | cut -c1-120)"
     return 1
   fi
   if [ "$unit" = s ]; then value=$secs; else value=$(awk 'NR==1{print $1}' "$tmp/out"); fi
