@@ -24,7 +24,7 @@ class PrefetchCandidates {
   KJ_DISALLOW_COPY(PrefetchCandidates);
 
   std::vector<InodeId> after(InodeId ino, InodeId directory, bool isHit, uint64_t creditBytes);
-  // Call it at the first read of each small file. The most urgent come first; some may be unwanted,
+  // Call it at the first read of each small file. They come in fetch order; some may be unwanted,
   // or named twice.
 
  private:
