@@ -48,33 +48,34 @@ std::vector<InodeId> PrefetchCandidates::siblings(InodeId ino, InodeId directory
   // Files with close inode numbers are mostly close on disk, while a listing is in hash order.
   auto listing = cache_.listedPart(directory);
   auto entries = listing.entries;
-  std::vector<InodeId> found;
+  Wanted found;
   if (!listing.isComplete || entries.size() > kSiblingsMax) {
     found = wantedAmong(directory, kSiblingsExaminedMax, bytesMax, [ino](size_t n) {
       return InodeId(n % 2 == 1 ? ino.value + (n + 1) / 2 : ino.value - n / 2);
     });
   }
-  if (listing.isComplete && found.size() < kNeighborsMin) {
+  if (listing.isComplete && !found.isOutOfBytes && found.files.size() < kNeighborsMin) {
     size_t own = std::ranges::find(entries, ino, &MetadataCache::Listed::ino) - entries.begin();
     found = wantedAmong(directory, std::min(entries.size(), kSiblingsExaminedMax), bytesMax,
                         [&](size_t n) { return entries[(own + n) % entries.size()].ino; });
   }
-  std::ranges::sort(found, {}, &InodeId::value);
-  return found;
+  std::ranges::sort(found.files, {}, &InodeId::value);
+  return kj::mv(found.files);
 }
 
-std::vector<InodeId> PrefetchCandidates::wantedAmong(InodeId directory, size_t count,
-                                                     uint64_t bytesMax,
-                                                     kj::FunctionParam<InodeId(size_t)> nth) {
-  std::vector<InodeId> found;
-  for (size_t n = 1; n <= count && found.size() < kSiblingsMax; ++n) {
+PrefetchCandidates::Wanted PrefetchCandidates::wantedAmong(InodeId directory, size_t count,
+                                                           uint64_t bytesMax,
+                                                           kj::FunctionParam<InodeId(size_t)> nth) {
+  Wanted found;
+  for (size_t n = 1; n <= count && found.files.size() < kSiblingsMax; ++n) {
     auto known = cache_.smallFile(nth(n));
     KJ_IF_MAYBE(file, known) {
       if (file->directory != directory || file->bytes > kSiblingBytesMax) continue;
       if (!isWanted_(nth(n), *file)) continue;
-      if (prefetchCost(file->bytes) > bytesMax) break;
+      found.isOutOfBytes = prefetchCost(file->bytes) > bytesMax;
+      if (found.isOutOfBytes) break;
       bytesMax -= prefetchCost(file->bytes);
-      found.push_back(nth(n));
+      found.files.push_back(nth(n));
     }
   }
   return found;

@@ -28,10 +28,15 @@ class PrefetchCandidates {
   // or named twice.
 
  private:
+  struct Wanted {
+    std::vector<InodeId> files;
+    bool isOutOfBytes = false;  // there are more
+  };
+
   bool isDirectoryDue(InodeId directory);
   std::vector<InodeId> siblings(InodeId ino, InodeId directory, uint64_t bytesMax);
-  std::vector<InodeId> wantedAmong(InodeId directory, size_t count, uint64_t bytesMax,
-                                   kj::FunctionParam<InodeId(size_t)> nth);  // n counts from 1
+  Wanted wantedAmong(InodeId directory, size_t count, uint64_t bytesMax,
+                     kj::FunctionParam<InodeId(size_t)> nth);  // n counts from 1
 
   MetadataCache& cache_;
   const uint64_t windowBytes_;

@@ -127,6 +127,17 @@ TEST(SmallReadHistories, M14OfALargeDirectoryTheNeighborsOnDiskAreFetched) {
   EXPECT_EQ(c.storeCalls(1), before);
 }
 
+TEST(SmallReadHistories, M14LittleCreditIsSpentOnTheNeighborsToo) {
+  SmallFiles c(16U << 20);  // a guess may take six of these files
+  c.makeTree(1, 300, 40'000);
+  c.find();
+  for (size_t i : {100, 150}) c.cat(c.files[i]);
+  c.pass(100);
+  auto before = c.storeCalls(1);
+  for (size_t i : {148, 149, 152}) c.cat(c.files[i]);
+  EXPECT_EQ(c.storeCalls(1), before);
+}
+
 TEST(SmallReadHistories, M14TwoFilesOfEachDirectoryDoNotPullInTheRest) {
   SmallFiles c(8U << 20);
   c.makeTree(150, 6, 8'000);
