@@ -5,7 +5,7 @@
 #   tests/run.sh quick           before each commit: sources, unit tests and a few seeds; needs no root and installs nothing
 #   tests/run.sh unit            the unit tests alone
 #   tests/run.sh one NAME [P]    one cluster script (under profile P), coherence check, Suite.Test, test program, seed-N or fuzz-TARGET
-#   tests/run.sh release         all of the below, broken rules and Debian 13; resumes until a source changes, or with --restart starts over
+#   tests/run.sh release         all of the below, broken rules and Debian 13; resumes where it was stopped, or with --restart starts over
 #   tests/run.sh workloads       what the first form leaves out: compilers, databases, fio, archivers, mirrors under faults
 #   tests/run.sh cluster [N]     real processes and mounts only, workloads included (those whose name contains N)
 #   tests/run.sh secure [N]      the same, only under the default profile: a secure group of three name servers
@@ -28,6 +28,7 @@ cd "$(dirname "$0")/.." || exit 1
 . tests/runner/checks.sh
 . tests/runner/cluster.sh
 . tests/runner/one.sh
+. tests/runner/record.sh
 
 build() { # PRESET TARGET...
   local preset=$1 log=build/$1.log options=()
@@ -173,26 +174,10 @@ run_ci() {
   clusters_beside compute_for_ci ci usual
 }
 
-fingerprint() { # FIND-TEST...: of what decides the results: those files' contents and modes, and the number of seeds
-  {
-    echo "${SEEDS:-}"
-    find . \( -path './build*' -o -path ./out -o -name .git -o -name __pycache__ -o -name .mypy_cache \) -prune -o \
-      -type f "$@" ! -name '*.log' ! -name '*.out' ! -name '*.swp' -printf '%m %p\0' -fprint0 "$results/files" | sort -z
-    sort -z "$results/files" | xargs -0 sha256sum
-  } | sha256sum | cut -c 1-16
-}
-
 run_release() { # [--restart]
   local sources docs
-  sources=$(fingerprint ! -name '*.md') docs="docs $(fingerprint -name '*.md')"
-  passed_before=build/passed/$sources
-  mkdir -p build/passed
-  [ -z "$1" ] || rm -f "$passed_before"
-  touch "$passed_before"
-  if ! grep -qxF "$docs" "$passed_before"; then
-    sed -i "/^docs /d; $(scripts_that_read_docs | sed 's,.*,\\|^&\\( (.*)\\)\\?$|d,')" "$passed_before"
-    echo "$docs" >> "$passed_before"
-  fi
+  sources=$(fingerprint ! -name '*.md') docs=$(fingerprint -name '*.md')
+  open_record "$1"
   build_programs && built asan dfs_tests || return
   unit_tests asan
   static_checks runner rebuild version
@@ -204,7 +189,7 @@ run_release() { # [--restart]
   run_threads
   fuzz_targets 600
   prerequisite "no file has changed during the run" test "$(fingerprint ! -name '*.md')" = "$sources" || rm "$passed_before"
-  prerequisite "no document has changed during the run" test "docs $(fingerprint -name '*.md')" = "$docs"
+  prerequisite "no document has changed during the run" test "$(fingerprint -name '*.md')" = "$docs"
 }
 
 usage() { # [MESSAGE]

@@ -28,12 +28,13 @@ not_called() { for call; do ! grep -- "^$call" "$work/calls" || fail "that was n
 stub "$work/bin/id" 'echo 0'
 stub "$work/bin/unshare" 'exec "${@:2}"'
 stub "$work/bin/cmake" '[ ! -e "$work/broken" ]'
-for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,on-debian,runner/{runner,rebuild,version}_test}.sh \
+for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,runner/{runner,rebuild,version}_test}.sh \
   tests/cluster/{10-both,heavy,new}.sh build/{asan,release}/tests/dfs_sim_test build/asan/dfs_a_test build/tsan/common/dfs_common_test; do
   stub "$path"
 done
 stub tests/cluster/http/guide.sh '# runs README.md'
 stub tests/cluster/http/http.sh
+stub tests/on-debian.sh '# tests/run.sh one heavy'
 stub build/fuzz/tests/fuzz/dfs_fuzz 'echo DONE'
 stub tests/sim/broken_rules.sh 'echo Y1'
 stub tests/cluster/absent.sh 'echo "SKIPPED: no fio"; exit 77'
@@ -101,10 +102,26 @@ echo >> README.md
 run 0 release
 called guide
 not_called 10-both http.sh
-run 0 release --restart
-called 10-both
-echo >> a_test.cc
+
+echo "an edit repeats what it can affect"
+echo >> tests/cluster/10-both.sh
 run 0 release
+called '10-both.sh default' '10-both.sh sync' lint
+not_called heavy on-debian dfs_sim_test
+echo >> tests/cluster/heavy.sh
+run 0 release
+called heavy on-debian
+echo >> tests/sim/model.cc
+run 0 release
+called dfs_sim_test 'broken_rules.sh Y1' lint
+not_called 10-both dfs_a_test
+mkdir tests/sim/world
+for shared in a_test.cc tests/cluster/lib.sh tests/sim/world/disk.cc; do
+  echo >> $shared
+  run 0 release
+  called 10-both dfs_a_test dfs_sim_test on-debian
+done
+run 0 release --restart
 called 10-both
 
 echo "a script that runs alone"
