@@ -15,6 +15,8 @@ start_sshd() { # HOST
 for host in host1 host2 host3; do
   mkdir -p "$ROOT/$host"/{root/.ssh,root.work}
   setfattr -n trusted.overlay.opaque -v y "$ROOT/$host/root/.ssh"
+  # Each login would run this machine's. One that waits for a lock file, as pyenv does, can hang: the overlay caches names.
+  : > "$ROOT/$host/root/.bashrc"
   on $host "
     set -e
     mount -t overlay -o lowerdir=/root,upperdir=$ROOT/$host/root,workdir=$ROOT/$host/root.work overlay /root
