@@ -89,6 +89,8 @@ class DiskFile {
   // Gives the space back; reads there give zeros.
   virtual kj::Promise<Errno> truncate(uint64_t bytes) = 0;
   virtual uint64_t size() = 0;
+  virtual kj::Promise<Outcome<uint64_t>> allocatedBytes() { return Outcome<uint64_t>(size()); }
+  // What it occupies on the disk, without its holes. Err: IO.
   virtual kj::Promise<Errno> writeLarge(uint64_t offset, Bytes data) { return write(offset, data); }
   // The same for what will be synced soon and is not read again at once: the disk is at work on it
   // when this resolves, or has it, and the page cache is left to others where that can be done

@@ -247,6 +247,14 @@ class RealFile final : public DiskFile {
 
   uint64_t size() override { return size_; }
 
+  kj::Promise<Outcome<uint64_t>> allocatedBytes() override {
+    return pool_.run([file = file_]() -> Outcome<uint64_t> {
+      struct stat status {};
+      if (fstat(file->fd, &status) != 0) return Errno::IO;
+      return static_cast<uint64_t>(status.st_blocks) * S_BLKSIZE;
+    });
+  }
+
  private:
   void openDirect() {
     if (triedDirect_) return;

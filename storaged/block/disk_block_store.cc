@@ -8,6 +8,7 @@
 namespace dfs::block {
 
 Task<void> DiskBlockStore::start(StoreUse use) {
+  co_await parts_.segments.probePunching();
   auto recovered = co_await recover(parts_, reader_);
   journal_.start(recovered.sequence);
   tasks_.add(checkpointer_.run());
@@ -23,6 +24,7 @@ Task<void> DiskBlockStore::catchUp(Recovered recovered) {
   } else if (!recovered.wasClosed) {
     tasks_.add(tidier_.sweepAfterCrash(kj::mv(recovered.lastWritten)));
   }
+  tasks_.add(parts_.pool.measureKept());
   co_await converter_.run();
 }
 

@@ -12,11 +12,13 @@ namespace {
 
 class PowerCuts {
  public:
-  explicit PowerCuts(uint64_t seed)
+  PowerCuts(uint64_t seed, bool punches)
       : w_(seed, 128 << 20, seed % 4 == 1 ? Format::TREE : Format::LMDB),
         final_(seed % 4 != 0),
         convertsAfter_(seed % 4 == 3 ? 10 + seed % 11 : UINT32_MAX),
-        reach_(seed % 3 == 0 || seed % 8 == 1 ? 400'000 : 40'000) {
+        reach_(seed % 3 == 0 || seed % 8 == 1 ? 400'000 : 40'000),
+        punches_(punches) {
+    w_.machine().disk.setPunches(punches);
     if (final_) w_.store->finalizeFormat();
     for (auto& states : states_) states.emplace_back();
   }
@@ -166,7 +168,8 @@ class PowerCuts {
 
   void checkSpace() {
     w_.sim.pass(70'000);
-    EXPECT_EQ(w_.unitsOnDisk() * kUnitBytes, w_.store->held().orDefault({})[ChainId(1)]);
+    if (punches_)
+      EXPECT_EQ(w_.unitsOnDisk() * kUnitBytes, w_.store->held().orDefault({})[ChainId(1)]);
     EXPECT_EQ(auditSlots(*w_.store), "");
   }
 
@@ -195,6 +198,7 @@ class PowerCuts {
   const bool final_;  // otherwise the store must stay within the previous format
   const uint32_t convertsAfter_;  // rounds
   const uint32_t reach_;
+  const bool punches_;
   std::array<std::vector<std::string>, kBlocks> states_;  // by version; empty: there is no block
   Versions synced_{};
   kj::Own<BlockInstall> install_;
@@ -207,7 +211,8 @@ TEST(StoreCrash, APowerCutAtAnyStepLosesNothingSyncedAndChangesNoOtherBlock) {
   for (uint64_t seed = 1; seed <= (seeds == nullptr ? 4 : std::stoul(seeds)) && !HasFailure();
        ++seed) {
     SCOPED_TRACE(seed);
-    PowerCuts(seed).run(40);
+    PowerCuts(seed, true).run(40);
+    if (seed % 3 == 1) PowerCuts(seed, false).run(40);
   }
 }
 

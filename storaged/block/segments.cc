@@ -58,7 +58,8 @@ Task<Outcome<kj::Own<Segments::File>>> Segments::open(uint64_t segment, WhenFull
   if ((*opened)->size() < kSegmentBytes) {
     dirtyDirectories_.insert(kindOf(segment) == kSumsKind ? "sums" : "segments");
     // Its full size at once: writes that extend a file go one at a time.
-    auto err = co_await (*opened)->truncate(kSegmentBytes);
+    auto err = Errno::OK;
+    if (punches_) err = co_await (*opened)->truncate(kSegmentBytes);
     if (err != Errno::OK) co_return err;
   }
   file->disk = kj::mv(*opened);
@@ -160,12 +161,33 @@ Task<void> Segments::punchFrom(uint64_t slot) {
   }
 }
 
+Task<void> Segments::probePunching() {
+  for (size_t kind = 0; kind < kSlotBytes.size(); ++kind) {
+    auto name = segmentName(firstSlot(kind));
+    auto file = co_await env_.disk.open(name, OpenMode::MUST_EXIST);
+    if (!file.ok()) continue;
+    auto err = co_await (*file)->punch(kSegmentBytes, kUnitBytes);  // behind its end
+    if (err == Errno::NOT_SUP) punches_ = false;
+    if (err == Errno::NOT_SUP || err == Errno::OK) break;
+  }
+}
+
 Task<Errno> Segments::empty(uint64_t segment) {
   auto file = co_await open(segment);
   if (!file.ok()) co_return file.err();
   auto err = co_await (*file)->disk->truncate(0);
-  if (err == Errno::OK) err = co_await (*file)->disk->truncate(kSegmentBytes);
+  if (err == Errno::OK && punches_) err = co_await (*file)->disk->truncate(kSegmentBytes);
   co_return err;
+}
+
+Task<Outcome<Segments::Occupied>> Segments::occupied(uint64_t segment) {
+  auto file = co_await open(segment);
+  if (file.err() == Errno::NO_SPACE) co_return Occupied{};  // it could not even be made
+  if (!file.ok()) co_return file.err();
+  auto bytes = co_await (*file)->disk->allocatedBytes();
+  if (!bytes.ok()) co_return bytes.err();
+  auto slots = ((*file)->disk->size() + bytesIn(segment) - 1) / bytesIn(segment);
+  co_return Occupied{*bytes, slots};
 }
 
 Task<Errno> Segments::syncFile(uint64_t segment) {

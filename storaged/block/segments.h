@@ -1,6 +1,7 @@
 #pragma once
 // Segment files, each sparse and full of slots of one size: a slot takes only the units that were written. `segments/NNNNNN` has slots
 // of kBlockBytes, `segments/4k-NNNNNN` and its like the smaller ones, `sums/NNNNNN` those for sums. They are made when first used.
+// Without hole punching a file is only as long as it was written, which tells the slots that have space from the others.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -36,8 +37,14 @@ class Segments {
   Task<void> punchFrom(
       uint64_t slot);  // to the end of the last file of its kind, as far as that works
   bool punches() const { return punches_; }  // until the file system has refused to
+  Task<void> probePunching();                // before the first use; changes no data
   bool takeFailedPunch() { return std::exchange(hasFailedPunch_, false); }  // for want of room
   Task<Errno> empty(uint64_t segment);
+  struct Occupied {
+    uint64_t bytes = 0;  // on the disk
+    uint64_t slots = 0;  // from its first; no later one has any of them
+  };
+  Task<Outcome<Occupied>> occupied(uint64_t segment);
   void makeDoWithFewerFiles();  // for a minute: the process has run out of descriptors
 
   void markDirty(uint64_t slot) { dirty_.insert(segmentOf(slot)); }

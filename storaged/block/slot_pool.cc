@@ -4,12 +4,6 @@
 
 namespace dfs::block {
 
-namespace {
-
-constexpr size_t kKeptSlotsMax = 1U << 19;  // the space of more is not counted as free
-
-}  // namespace
-
 SlotPool::SlotPool(Segments& segments, IndexKv& kv) : segments_(segments), free_(kv) {
   for (size_t kind = 0; kind < kSlotBytes.size(); ++kind) ends_.push_back(firstSlot(kind));
 }
@@ -78,13 +72,21 @@ uint64_t SlotPool::take(size_t kind) {
   if (marking_) return ends_[kind]++;
   auto kept = kept_.lower_bound(firstSlot(kind));
   bool hasKept = kept != kept_.end() && kindOf(kept->first) == kind;
-  auto slot = hasKept ? kept->first : free_.lowest(firstSlot(kind));
+  auto slot = free_.lowest(hasKept ? firstSlotIn(kept->first) : firstSlot(kind));
   while (slot && busy_.contains(segmentOf(*slot)))
     slot = free_.lowest(firstSlotIn(segmentOf(*slot) + 1));
   if (!slot) return ends_[kind]++;
-  if (auto entry = kept_.extract(*slot)) keptBytes_ -= entry.mapped();
+  kept = kept_.find(segmentOf(*slot));
+  if (kept != kept_.end()) setKept(kept->first, {kept->second.slots - 1, kept->second.bytesEach});
   KJ_ASSERT(free_.remove(*slot));
   return *slot;
+}
+
+void SlotPool::setKept(uint64_t segment, Kept kept) {
+  if (auto old = kept_.extract(segment)) keptBytes_ -= old.mapped().slots * old.mapped().bytesEach;
+  auto bytes = kept.slots * kept.bytesEach;
+  if (bytes > 0) kept_.emplace(segment, kept);
+  keptBytes_ += bytes;
 }
 
 Task<Errno> SlotPool::punchRun(uint64_t first, uint64_t end) {
@@ -94,26 +96,23 @@ Task<Errno> SlotPool::punchRun(uint64_t first, uint64_t end) {
                                    : err;  // some need room to cut a file into more pieces
 }
 
-Task<Errno> SlotPool::release(std::vector<Freed> slots) {
+Task<Errno> SlotPool::release(std::vector<uint64_t> slots) {
   std::set<uint64_t> unpunched;  // segments
   // Neighbours go together.
   for (size_t first = 0, end = 0; first < slots.size(); first = end) {
-    auto slot = slots[first].slot;
-    while (end < slots.size() && slots[end].slot == slot + (end - first) &&
-           segmentOf(slots[end].slot) == segmentOf(slot)) {
+    auto slot = slots[first];
+    while (end < slots.size() && slots[end] == slot + (end - first) &&
+           segmentOf(slots[end]) == segmentOf(slot)) {
       ++end;
     }
     auto err = co_await punchRun(slot, slot + (end - first));
     if (err != Errno::OK && err != Errno::NOT_SUP) co_return err;
     co_await free_.prefetch(slot);
     free_.add(slot, slot + (end - first));
-    if (err == Errno::OK) continue;
-    unpunched.insert(segmentOf(slot));
-    for (auto i = first; i < end && kept_.size() < kKeptSlotsMax; ++i)
-      keptBytes_ += kept_[slots[i].slot] = slots[i].bytes;
+    if (err != Errno::OK) unpunched.insert(segmentOf(slot));
   }
   for (auto segment : unpunched) {
-    auto err = co_await emptyIfUnused(segment);
+    auto err = co_await settleUnpunched(segment);
     if (err != Errno::OK) co_return err;
   }
   co_return Errno::OK;
@@ -128,9 +127,19 @@ Task<Outcome<uint64_t>> SlotPool::punchFree(uint64_t from) {
   auto busy = busy_.insert(segment);
   KJ_DEFER(busy_.erase(busy));
   auto err = co_await punchRun(*first, end);
-  if (err == Errno::NOT_SUP) err = co_await emptyIfUnused(segment);
+  if (err == Errno::NOT_SUP) err = co_await settleUnpunched(segment);
   if (err != Errno::OK) co_return err;
   co_return end;
+}
+
+Task<void> SlotPool::measureKept() {
+  for (uint64_t from = 0; kindOf(from) < kSlotBytes.size() && !segments_.punches();) {
+    co_await free_.prefetch(from);
+    auto slot = free_.lowest(from);
+    // A file that fails here is left to the request or scrub that needs it.
+    if (slot) (void)co_await settleUnpunched(segmentOf(*slot));
+    from = slot ? firstSlotIn(segmentOf(*slot) + 1) : firstSlot(kindOf(from) + 1);
+  }
 }
 
 uint64_t SlotPool::usedEndOf(uint64_t segment) const {
@@ -148,13 +157,20 @@ bool SlotPool::isInThinSegment(uint64_t slot) {
   return 2 * free_.count(first, end) > end - first;
 }
 
-Task<Errno> SlotPool::emptyIfUnused(uint64_t segment) {
-  // Where its slots keep their space: only an empty file gives that back.
+Task<Errno> SlotPool::settleUnpunched(uint64_t segment) {
+  auto occupied = co_await segments_.occupied(segment);
+  if (!occupied.ok()) co_return occupied.err();
+  setKept(segment, {});
   auto first = firstSlotIn(segment), end = usedEndOf(segment), behind = firstSlotIn(segment + 1);
-  if (free_.runEnd(first, end) != end) co_return Errno::OK;
-  for (auto kept = kept_.lower_bound(first); kept != kept_.end() && kept->first < end;
-       kept = kept_.erase(kept))
-    keptBytes_ -= kept->second;
+  auto written = std::min(occupied->slots, end - first);
+  if (written == 0) co_return Errno::OK;
+  if (free_.runEnd(first, end) != end) {
+    // Where a punch has only failed for want of room, most free slots have no space, and a scrub repeats it.
+    auto bytesEach = std::min<uint64_t>(occupied->bytes / written, bytesIn(first));
+    if (!segments_.punches()) setKept(segment, {free_.count(first, first + written), bytesEach});
+    co_return Errno::OK;
+  }
+  // Only an empty file gives the space back.
   free_.add(first, behind);
   ends_[kindOf(segment)] = kj::max(ends_[kindOf(segment)], behind);
   auto busy = busy_.insert(segment);

@@ -30,28 +30,33 @@ class SlotPool {
   void markDropped(uint64_t slot);  // a block has left it: only release() may make it free
   Task<void> allMarked();
 
-  uint64_t take(size_t kind);  // one that has space, or the lowest
-  struct Freed {
-    uint64_t slot;
-    uint32_t bytes;  // that it holds
-  };
-  Task<Errno> release(std::vector<Freed> slots);  // REQUIRES: ascending
+  uint64_t take(size_t kind);                        // one that has space, or the lowest
+  Task<Errno> release(std::vector<uint64_t> slots);  // REQUIRES: ascending
   Task<Outcome<uint64_t>> punchFree(uint64_t from);
   // Punches the next run of free slots of that kind once more, and returns its end. NO_ENT: there is none.
   bool hasFree();
-  bool isInThinSegment(uint64_t slot);               // most slots there are free
-  uint64_t keptBytes() const { return keptBytes_; }  // of free slots that still have their space
+  bool isInThinSegment(uint64_t slot);  // most slots there are free
+  uint64_t keptBytes() const { return keptBytes_; }
+  // Of free slots that still have their space. An estimate: the file system only tells what a whole segment occupies, and that is divided
+  // evenly among its written slots. So it is too high where the smaller blocks were freed, and writes may then meet NO_SPACE on the disk.
+  Task<void> measureKept();  // after a start, once the free slots are known
 
  private:
+  struct Kept {
+    uint64_t slots;
+    uint64_t bytesEach;
+  };
+
   Task<Errno> punchRun(uint64_t first, uint64_t end);  // within a segment
-  Task<Errno> emptyIfUnused(uint64_t segment);
+  Task<Errno> settleUnpunched(uint64_t segment);       // empties it if it is unused, or measures it
+  void setKept(uint64_t segment, Kept kept);
   uint64_t usedEndOf(uint64_t segment) const;
 
   Segments& segments_;
   FreeSlots free_;
   Ends ends_;
-  std::multiset<uint64_t> busy_;       // segments of which no free slot may be taken now
-  std::map<uint64_t, uint32_t> kept_;  // some of the free ones, with their bytes
+  std::multiset<uint64_t> busy_;   // segments of which no free slot may be taken now
+  std::map<uint64_t, Kept> kept_;  // by segment; each has at least that many free slots
   uint64_t keptBytes_ = 0;
   bool marking_ = false;
   std::array<std::vector<bool>, kSlotBytes.size()> marked_;  // the slots from before the start

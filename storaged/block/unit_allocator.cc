@@ -139,7 +139,7 @@ Task<Errno> UnitAllocator::reclaim() {
   constexpr size_t kSlotsAtOnce = 4096;
   auto turn = co_await punchTurn_.alone();
   auto err = Errno::OK;
-  std::vector<SlotPool::Freed> unused;
+  std::vector<uint64_t> unused;
   while (!reclaiming_.empty() && err == Errno::OK) {
     auto slot = reclaiming_.begin()->first;
     co_await index_.prefetchSlot(slot, reclaiming_.begin()->second.block);
@@ -148,7 +148,7 @@ Task<Errno> UnitAllocator::reclaim() {
     KJ_IF_MAYBE(units, used) {
       err = co_await punch(slot, dropped.units & ~*units);
     } else {
-      unused.push_back({slot, static_cast<uint32_t>(dropped.units.count() * kUnitBytes)});
+      unused.push_back(slot);
     }
     if (err == Errno::OK && (reclaiming_.empty() || unused.size() == kSlotsAtOnce))
       err = co_await pool_.release(std::exchange(unused, {}));

@@ -234,6 +234,11 @@ class SimDiskFile final : public DiskFile {
 
   uint64_t size() override { return file_->size; }
 
+  kj::Promise<Outcome<uint64_t>> allocatedBytes() override {
+    auto bytes = file_->taken();  // may be outdated when the caller sees it
+    return disk_.delay().then([bytes]() { return Outcome<uint64_t>(bytes); });
+  }
+
  private:
   static Outcome<size_t> readOf(const SimFile& file, uint64_t offset, kj::ArrayPtr<kj::byte> into) {
     if (!file.isReadable(offset, into.size())) return Errno::IO;

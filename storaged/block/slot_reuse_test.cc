@@ -1,0 +1,160 @@
+// Method: a store on a file system without hole punching is filled with blocks of one size. Seeded rounds erase some, truncated or whole,
+// end the store in any way, and fill it again. It must report the erased space as free, take as many blocks as at first, and keep the
+// contents of all. DFS_SIM_SEEDS runs more seeds.
+
+#include "tests/support/storaged/index_audit.h"
+#include "tests/support/storaged/test_store.h"
+
+#include <algorithm>
+#include <random>
+
+namespace dfs::store_test {
+namespace {
+
+constexpr uint64_t kDiskBytes = 160 << 20;
+constexpr std::array<uint32_t, 4> kSizes{kBlockBytes, 1 << 20, 300 << 10, 200 << 10};
+
+class Refills {
+ public:
+  explicit Refills(uint64_t seed)
+      : w_(seed, kDiskBytes),
+        random_(seed),
+        blockBytes_(kSizes[(seed + (seed - 1) / 4) % kSizes.size()]) {
+    w_.machine().disk.setPunches(false);
+    w_.store->finalizeFormat();
+  }
+
+  void run(uint32_t rounds) {
+    fill();
+    auto capacity = blocks_.size();
+    auto tolerance = 2 + capacity / 50;  // the index, the checksums and the logs vary
+    ASSERT_GT(capacity * blockBytes_, kDiskBytes / 2);
+    for (uint32_t round = 0; round < rounds && !testing::Test::HasFailure(); ++round) {
+      SCOPED_TRACE(round);
+      eraseSome();
+      auto how = static_cast<End>(round % 4);
+      end(how);
+      w_.sim.pass(random_() % 3);
+      if (random_() % 3 == 0) fill();  // while the store measures
+      w_.sim.pass(30'000);
+      auto free = w_.store->space().freeBytes, floor = w_.store->reserveBytes();
+      auto promised = blocks_.size() + (free - std::min(free, floor)) / blockBytes_;
+      EXPECT_GE(promised + tolerance, capacity);
+      fill();
+      EXPECT_GE(blocks_.size() + tolerance, capacity);
+      // A power cut can leave slots without space among the written ones, which inflates the estimate.
+      if (how == End::POWER_CUT) continue;
+      EXPECT_LE(promised, capacity + tolerance);
+      EXPECT_LT(w_.machine().disk.usedBytes() + floor / 2, kDiskBytes) << "it has used its floor";
+    }
+    check();
+  }
+
+ private:
+  enum class End { NONE, CLOSE, KILL, POWER_CUT };
+
+  std::string piece(BlockId block, uint32_t offset) const {
+    auto letter = static_cast<char>('a' + (block.sequence() + offset / kWriteBytesMax) % 26);
+    std::string text(std::min(blockBytes_ - offset, kWriteBytesMax), letter);
+    return text;
+  }
+
+  void erase(BlockId block) { EXPECT_EQ(w_.store->erase(block).wait(w_.sim.scope), Errno::OK); }
+
+  bool create(BlockId block) {
+    for (uint32_t offset = 0; offset < blockBytes_; offset += kWriteBytesMax) {
+      auto err = w_.apply(block, 1 + offset / kWriteBytesMax, offset, piece(block, offset));
+      if (err == Errno::OK) continue;
+      EXPECT_EQ(err, Errno::NO_SPACE);
+      if (offset > 0) erase(block);
+      return false;
+    }
+    return true;
+  }
+
+  void fill() {
+    while (create(BlockId(ChainId(1), ++created_))) blocks_.emplace_back(ChainId(1), created_);
+  }
+
+  void eraseSome() {
+    std::shuffle(blocks_.begin(), blocks_.end(), random_);
+    auto staying = blocks_.size() * (1 + random_() % 7) / 10;
+    if (random_() % 2 == 0) {
+      for (auto i = staying; i < blocks_.size(); ++i)
+        EXPECT_EQ(w_.apply(blocks_[i], 9, 0, "", kUnitBytes), Errno::OK);
+      w_.sim.pass(15'000);
+    }
+    for (; blocks_.size() > staying; blocks_.pop_back()) erase(blocks_.back());
+    EXPECT_EQ(w_.sync(), Errno::OK);
+    w_.sim.pass(random_() % 4000);
+  }
+
+  void end(End how) {
+    if (how == End::NONE) return;
+    if (how == End::CLOSE) w_.store->close().wait(w_.sim.scope);
+    w_.kill();
+    if (how == End::POWER_CUT) w_.powerCut();
+    w_.open();
+  }
+
+  void check() {
+    for (auto block : blocks_) {
+      for (uint32_t offset = 0; offset < blockBytes_; offset += kWriteBytesMax) {
+        auto text = w_.read(block, offset, kWriteBytesMax);
+        ASSERT_TRUE(text.ok() && *text == piece(block, offset)) << block.sequence();
+      }
+    }
+    EXPECT_EQ(auditIndex(*w_.store), "");
+  }
+
+  World w_;
+  std::mt19937_64 random_;
+  const uint32_t blockBytes_;
+  std::vector<BlockId> blocks_;
+  uint64_t created_ = 0;
+};
+
+TEST(SlotReuse, R8ErasedSpaceIsFreeAcrossRestartsWithoutHolePunching) {
+  const char* seeds = getenv("DFS_SIM_SEEDS");
+  for (uint64_t seed = 1; seed <= (seeds == nullptr ? 4 : std::stoul(seeds)); ++seed) {
+    SCOPED_TRACE(seed);
+    Refills(seed).run(4);
+  }
+}
+
+TEST(SlotReuse, R8UnwrittenSlotsOfARefilledSegmentAreNotCountedAsFreeSpace) {
+  Refills(26).run(4);
+}
+
+TEST(SlotReuse, R8ErasedSpaceIsFreeAfterAPowerCutWhileASegmentIsEmptied) {
+  Refills(7).run(4);
+}
+
+TEST(SlotReuse, R8AStoreThatOverestimatesItsRoomRefusesWritesAndLosesNothing) {
+  World w(1, kDiskBytes);
+  w.machine().disk.setPunches(false);
+  const std::string large(kWriteBytesMax, 'l'), small(300 << 10, 's');
+  auto id = [](uint64_t n) { return BlockId(ChainId(1), n); };
+  uint64_t count = 0;
+  while (w.apply(id(count + 1), 1, 0, count % 2 == 0 ? small : large) == Errno::OK) ++count;
+  for (uint64_t n = 1; n <= count; n += 2)
+    ASSERT_EQ(w.store->erase(id(n)).wait(w.sim.scope), Errno::OK);
+  w.sim.pass(15'000);
+  auto refused = count + 1;
+  while (w.apply(id(refused), 1, 0, large) == Errno::OK) ++refused;
+  EXPECT_GT(w.machine().disk.usedBytes() + 2 * large.size(), kDiskBytes) << "it kept its floor";
+  ASSERT_EQ(w.sync(), Errno::OK);
+
+  w.powerCut();
+  w.open();
+  for (uint64_t n = 1; n < refused; ++n) {
+    if (n <= count && n % 2 == 1) continue;
+    ASSERT_TRUE(w.all(id(n)) == large) << n;
+    ASSERT_EQ(w.store->erase(id(n)).wait(w.sim.scope), Errno::OK);
+  }
+  w.sim.pass(15'000);
+  EXPECT_EQ(w.unitsOnDisk(), 0U);
+}
+
+}  // namespace
+}  // namespace dfs::store_test
