@@ -70,16 +70,31 @@ Task<void> SlotPool::allMarked() {
 
 uint64_t SlotPool::take(size_t kind) {
   if (marking_) return ends_[kind]++;
-  auto kept = kept_.lower_bound(firstSlot(kind));
-  bool hasKept = kept != kept_.end() && kindOf(kept->first) == kind;
-  auto slot = free_.lowest(hasKept ? firstSlotIn(kept->first) : firstSlot(kind));
-  while (slot && busy_.contains(segmentOf(*slot)))
-    slot = free_.lowest(firstSlotIn(segmentOf(*slot) + 1));
+  // In rotation, or one with too little space would be tried again and again on a full disk.
+  auto slot = lowestKept(std::max(nextKept_[kind], firstSlot(kind)));
+  if (!slot) slot = lowestKept(firstSlot(kind));
+  if (slot) {
+    nextKept_[kind] = *slot + 1;
+    auto kept = kept_.at(segmentOf(*slot));
+    --kept.slots;
+    setKept(segmentOf(*slot), kept);
+  } else {
+    slot = free_.lowest(firstSlot(kind));
+    while (slot && busy_.contains(segmentOf(*slot)))
+      slot = free_.lowest(firstSlotIn(segmentOf(*slot) + 1));
+  }
   if (!slot) return ends_[kind]++;
-  kept = kept_.find(segmentOf(*slot));
-  if (kept != kept_.end()) setKept(kept->first, {kept->second.slots - 1, kept->second.bytesEach});
   KJ_ASSERT(free_.remove(*slot));
   return *slot;
+}
+
+std::optional<uint64_t> SlotPool::lowestKept(uint64_t from) {
+  for (auto kept = kept_.lower_bound(segmentOf(from));
+       kept != kept_.end() && kindOf(kept->first) == kindOf(from); ++kept) {
+    auto slot = free_.lowest(std::max(from, firstSlotIn(kept->first)));
+    if (slot && *slot < kept->second.end && !busy_.contains(kept->first)) return slot;
+  }
+  return std::nullopt;
 }
 
 void SlotPool::setKept(uint64_t segment, Kept kept) {
@@ -162,12 +177,14 @@ Task<Errno> SlotPool::settleUnpunched(uint64_t segment) {
   if (!occupied.ok()) co_return occupied.err();
   setKept(segment, {});
   auto first = firstSlotIn(segment), end = usedEndOf(segment), behind = firstSlotIn(segment + 1);
-  auto written = std::min(occupied->slots, end - first);
-  if (written == 0) co_return Errno::OK;
+  if (occupied->bytes == 0) co_return Errno::OK;
   if (free_.runEnd(first, end) != end) {
     // Where a punch has only failed for want of room, most free slots have no space, and a scrub repeats it.
-    auto bytesEach = std::min<uint64_t>(occupied->bytes / written, bytesIn(first));
-    if (!segments_.punches()) setKept(segment, {free_.count(first, first + written), bytesEach});
+    if (segments_.punches()) co_return Errno::OK;
+    auto written = std::clamp<uint64_t>(occupied->slots, 1, end - first);
+    setKept(segment, {.slots = free_.count(first, first + written),
+                      .bytesEach = std::min<uint64_t>(occupied->bytes / written, bytesIn(first)),
+                      .end = first + written});
     co_return Errno::OK;
   }
   // Only an empty file gives the space back.

@@ -45,10 +45,12 @@ class SlotPool {
   struct Kept {
     uint64_t slots;
     uint64_t bytesEach;
+    uint64_t end;  // they lie before this slot
   };
 
   Task<Errno> punchRun(uint64_t first, uint64_t end);  // within a segment
   Task<Errno> settleUnpunched(uint64_t segment);       // empties it if it is unused, or measures it
+  std::optional<uint64_t> lowestKept(uint64_t from);   // of the same kind
   void setKept(uint64_t segment, Kept kept);
   uint64_t usedEndOf(uint64_t segment) const;
 
@@ -58,6 +60,7 @@ class SlotPool {
   std::multiset<uint64_t> busy_;   // segments of which no free slot may be taken now
   std::map<uint64_t, Kept> kept_;  // by segment; each has at least that many free slots
   uint64_t keptBytes_ = 0;
+  std::array<uint64_t, kSlotBytes.size()> nextKept_{};  // by kind: where take() looks first
   bool marking_ = false;
   std::array<std::vector<bool>, kSlotBytes.size()> marked_;  // the slots from before the start
   std::set<uint64_t> dropped_;                               // while marking

@@ -143,6 +143,16 @@ TEST(SlotReuse, R8AStoreThatOverestimatesItsRoomRefusesWritesAndLosesNothing) {
   auto refused = count + 1;
   while (w.apply(id(refused), 1, 0, large) == Errno::OK) ++refused;
   EXPECT_GT(w.machine().disk.usedBytes() + 2 * large.size(), kDiskBytes) << "it kept its floor";
+
+  // Slots with too little space must not hide the one that has enough.
+  auto freed = count * 3 / 8 * 2;
+  ASSERT_EQ(w.store->erase(id(freed)).wait(w.sim.scope), Errno::OK);
+  auto err = Errno::NO_SPACE;
+  for (uint64_t tries = 0; tries < count && err == Errno::NO_SPACE; ++tries) {
+    w.sim.pass(15'000);
+    err = w.apply(id(freed), 1, 0, large);
+  }
+  ASSERT_EQ(err, Errno::OK);
   ASSERT_EQ(w.sync(), Errno::OK);
 
   w.powerCut();
