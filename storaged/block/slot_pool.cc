@@ -177,7 +177,8 @@ Task<Errno> SlotPool::settleUnpunched(uint64_t segment) {
   if (!occupied.ok()) co_return occupied.err();
   setKept(segment, {});
   auto first = firstSlotIn(segment), end = usedEndOf(segment), behind = firstSlotIn(segment + 1);
-  if (occupied->bytes == 0) co_return Errno::OK;
+  // Both: some file systems report no bytes for any file, and a failed truncation leaves no slots.
+  if (occupied->bytes == 0 && occupied->slots == 0) co_return Errno::OK;
   if (free_.runEnd(first, end) != end) {
     // Where a punch has only failed for want of room, most free slots have no space, and a scrub repeats it.
     if (segments_.punches()) co_return Errno::OK;

@@ -130,6 +130,16 @@ TEST(SlotReuse, R8ErasedSpaceIsFreeAfterAPowerCutWhileASegmentIsEmptied) {
   Refills(7).run(4);
 }
 
+TEST(SlotReuse, R8AnUnusedSegmentIsEmptiedWhereFilesSeemToOccupyNothing) {
+  World w(1, kDiskBytes);
+  w.machine().disk.setPunches(false);
+  w.machine().disk.hideAllocation();
+  ASSERT_EQ(w.apply(kBlock, 1, 0, std::string(kWriteBytesMax, 'x')), Errno::OK);
+  ASSERT_EQ(w.store->erase(kBlock).wait(w.sim.scope), Errno::OK);
+  w.sim.pass(15'000);
+  EXPECT_EQ(w.unitsOnDisk(), 0U);
+}
+
 TEST(SlotReuse, R8AStoreThatOverestimatesItsRoomRefusesWritesAndLosesNothing) {
   World w(1, kDiskBytes);
   w.machine().disk.setPunches(false);

@@ -235,7 +235,7 @@ class SimDiskFile final : public DiskFile {
   uint64_t size() override { return file_->size; }
 
   kj::Promise<Outcome<uint64_t>> allocatedBytes() override {
-    auto bytes = file_->taken();  // may be outdated when the caller sees it
+    auto bytes = disk_.hidesSpace_ ? 0 : file_->taken();  // may be outdated when it arrives
     return disk_.delay().then([bytes]() { return Outcome<uint64_t>(bytes); });
   }
 

@@ -56,6 +56,7 @@ class SimDisk {
   void setCopiesOnWrite(bool on) { copiesOnWrite_ = on; }
   // A write over bytes that are there needs room too, if only for a moment.
   void setPunches(bool on) { punches_ = on; }     // else: NOT_SUP, as on some file systems
+  void hideAllocation() { hidesSpace_ = true; }   // allocatedBytes() is always 0, as on others
   void refuseCommits(bool on);                    // of its stores: NO_SPACE
   void loseStores() { kvs_.clear(); }             // REQUIRES: nobody has one open
   void failSyncs(bool on) { failSyncs_ = on; }    // EIO
@@ -105,6 +106,7 @@ class SimDisk {
   uint64_t capacity_ = uint64_t(1) << 40;
   bool copiesOnWrite_ = false;
   bool punches_ = true;
+  bool hidesSpace_ = false;
   bool failSyncs_ = false;
   uint64_t delayUs_[2] = {5, 60};
   uint64_t syncDelayUs_[2] = {100, 3000};
