@@ -183,8 +183,9 @@ Task<Errno> SlotPool::settleUnpunched(uint64_t segment) {
     // Where a punch has only failed for want of room, most free slots have no space, and a scrub repeats it.
     if (segments_.punches()) co_return Errno::OK;
     auto written = std::clamp<uint64_t>(occupied->slots, 1, end - first);
+    auto each = occupied->bytes > 0 ? occupied->bytes / written : bytesIn(first);
     setKept(segment, {.slots = free_.count(first, first + written),
-                      .bytesEach = std::min<uint64_t>(occupied->bytes / written, bytesIn(first)),
+                      .bytesEach = std::min<uint64_t>(each, bytesIn(first)),
                       .end = first + written});
     co_return Errno::OK;
   }

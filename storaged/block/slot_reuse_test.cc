@@ -140,6 +140,25 @@ TEST(SlotReuse, R8AnUnusedSegmentIsEmptiedWhereFilesSeemToOccupyNothing) {
   EXPECT_EQ(w.unitsOnDisk(), 0U);
 }
 
+TEST(SlotReuse, R8ErasedSlotsAreReusedWhereFilesSeemToOccupyNothing) {
+  World w(1, kDiskBytes);
+  w.machine().disk.setPunches(false);
+  w.machine().disk.hideAllocation();
+  const std::string text(kWriteBytesMax, 'x');
+  auto id = [](uint64_t n) { return BlockId(ChainId(1), n); };
+  uint64_t count = 0;
+  while (w.apply(id(count + 1), 1, 0, text) == Errno::OK) ++count;
+  for (uint64_t n = 1; n <= count; n += 2)
+    ASSERT_EQ(w.store->erase(id(n)).wait(w.sim.scope), Errno::OK);
+  w.store->close().wait(w.sim.scope);
+  w.kill();
+  w.open();
+  w.sim.pass(15'000);
+  for (uint64_t n = 1; n < count / 2; ++n)
+    ASSERT_EQ(w.apply(id(count + 1 + n), 1, 0, text), Errno::OK) << n;
+  for (uint64_t n = 2; n <= count; n += 2) ASSERT_TRUE(w.all(id(n)) == text) << n;
+}
+
 TEST(SlotReuse, R8AStoreThatOverestimatesItsRoomRefusesWritesAndLosesNothing) {
   World w(1, kDiskBytes);
   w.machine().disk.setPunches(false);
