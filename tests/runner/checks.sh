@@ -53,17 +53,20 @@ side_by_side() ( # [JOBS [ALONE]]. stdin: NAME TAB COMMAND, one a line. So many 
   [ -n "$any" ] || check "nothing was there to run" false
 )
 
-terminate_tree() { # PID: parents first, so that they start and record nothing more. Prints the processes to wait for
+terminate_tree() { # PID. Prints the processes to wait for
   local child children awaited=yes
+  # It stays stopped until its descendants run again. So it starts and records nothing more, and its exit orphans no process group with a
+  # stopped member: the kernel would send that group SIGHUP, which can kill a test's cleanup.
   kill -STOP "$1" || return
   children=$(pgrep -P "$1")
   # timeout would pass the signal on twice, and the second one can kill its test's cleanup. It ends when that is done.
-  if [[ -n $children && $(ps -o comm= -p "$1") == timeout ]]; then awaited=; else kill -TERM "$1"; fi
-  kill -CONT "$1"
-  echo "$1"
+  [[ -z $children || $(ps -o comm= -p "$1") != timeout ]] || awaited=
   for child in $children; do
     if [ -n "$awaited" ]; then terminate_tree "$child"; else terminate_tree "$child" > /dev/null; fi
   done
+  [ -z "$awaited" ] || kill -TERM "$1"
+  kill -CONT "$1"
+  echo "$1"
 } 2> /dev/null
 
 has_exited() { [[ $(ps -o stat= -p "$1") == @(|Z*) ]]; }

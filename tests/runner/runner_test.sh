@@ -40,7 +40,11 @@ stub tests/sim/broken_rules.sh 'echo Y1'
 stub tests/cluster/absent.sh 'echo "SKIPPED: no fio"; exit 77'
 stub tests/cluster/partly.sh 'echo "SKIPPED: no vim"; echo "[  SKIPPED ] 2 tests."'
 stub tests/cluster/flaky.sh '[ ! -e "$work/fail" ]'
-stub tests/cluster/long/slow.sh '[ -e "$work/hang" ] || exit 0; trap "touch $work/cleaned" EXIT; rm "$work/hang"; sleep 600'
+stub "$work/bin/sleeper" 'trap "touch $work/hung-up" HUP; rm "$work/hang"; sleep 600'
+# It exits as soon as its child is stopped or gone: the kernel sends SIGHUP to a process group that is orphaned with a stopped member.
+stub tests/cluster/long/slow.sh '[ -e "$work/hang" ] || exit 0
+  cleanup() { while read -r _ _ state _ < /proc/$!/stat && [[ $state != [TZ] ]]; do :; done; touch "$work/cleaned"; }
+  trap cleanup EXIT; timeout 600 sleeper & wait'
 touch tests/cluster/{lib.sh,coherence.py} README.md
 mkdir build/asan/test-sources
 echo "$PWD/a_test.cc" > build/asan/test-sources/dfs_a_test
@@ -90,6 +94,7 @@ while [ -e "$work/hang" ] && kill -0 $!; do sleep 0.1; done
 kill $!
 ! wait $! || fail "an interrupted run has passed"
 [ -e "$work/cleaned" ] || fail "a test outlives the run"
+[ ! -e "$work/hung-up" ] || fail "a test got SIGHUP, which can kill its cleanup"
 called dfs_a_test 'on-debian.sh trixie short'
 run 1 release
 called slow '10-both.sh sync' heavy dfs_sim_test 'dfs_fuzz --target' 'broken_rules.sh Y1'
