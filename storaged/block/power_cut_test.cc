@@ -216,5 +216,32 @@ TEST(StoreCrash, APowerCutAtAnyStepLosesNothingSyncedAndChangesNoOtherBlock) {
   }
 }
 
+TEST(StoreCrash, R8AScrubFreesWhatACrashLeftInAnEmptyStoreThatIsConvertedAndStoppedAtOnce) {
+  World w(1, 128 << 20, Format::LMDB);
+  auto& disk = w.machine().disk;
+  const std::string text(400'000, 'x');
+  std::vector<SimDisk::Copy> cuts;
+  disk.onStep([&]() { cuts.push_back(disk.copy()); });
+  for (uint64_t n = 1; n <= 2; ++n) {
+    ASSERT_EQ(w.apply(BlockId(ChainId(1), n), 1, 0, text), Errno::OK);
+    ASSERT_EQ(w.sync(), Errno::OK);
+    ASSERT_EQ(w.store->erase(BlockId(ChainId(1), n)).wait(w.sim.scope), Errno::OK);
+    w.sim.pass(15'000);
+  }
+  disk.onStep(nullptr);
+  for (const auto& cut : cuts) {
+    w.powerCut();
+    disk.putBack(cut);
+    w.open();
+    w.convert();
+    w.store->close().wait(w.sim.scope);
+    w.kill();
+    w.open();
+    w.scrub();
+    w.sim.pass(15'000);
+    ASSERT_EQ(w.unitsOnDisk() * kUnitBytes, w.store->held().orDefault({})[ChainId(1)]);
+  }
+}
+
 }  // namespace
 }  // namespace dfs::store_test

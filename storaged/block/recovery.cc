@@ -4,6 +4,8 @@
 
 #include <kj/vector.h>
 
+#include <algorithm>
+
 namespace dfs::block {
 namespace {
 
@@ -38,7 +40,9 @@ class Recovery {
       cell.reset(parts_.env.random.next() | 1);
     auto& space = parts_.index.space;
     bool wasClosed = std::exchange(space.isClosed, false) && !hasLostUpdates_;
-    if (!wasClosed && (parts_.index.hasTree() || parts_.index.blockCount() > 0))
+    auto wasUsed = [](uint64_t end) { return end != firstSlot(kindOf(end)); };
+    const auto& ends = parts_.pool.ends();
+    if (!wasClosed && (parts_.index.hasTree() || std::any_of(ends.begin(), ends.end(), wasUsed)))
       space.sweepsDue = SpaceState::kSweeps;
     for (auto slot : parts_.index.takeAbandonedSlots()) space.unsettled[slot] = BlockId();
     auto unsettled = space.unsettled;
