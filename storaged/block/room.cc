@@ -23,7 +23,9 @@ SpaceInfo Room::space() {
   if (!disk.ok()) return {0, 0};
   if (env_.clock.bootMs() < refusedUntilMs_ || isIndexDiskFull())
     return {disk->totalBytes, 0, disk->isOutOfInodes};
-  return {disk->totalBytes, disk->freeBytes + pool_.keptBytes(), disk->isOutOfInodes};
+  auto keptBytes =
+      std::min(pool_.keptBytes(), disk->totalBytes - std::min(disk->freeBytes, disk->totalBytes));
+  return {disk->totalBytes, disk->freeBytes + keptBytes, disk->isOutOfInodes};
 }
 
 bool Room::isIndexDiskFull() {

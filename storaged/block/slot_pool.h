@@ -39,6 +39,7 @@ class SlotPool {
   uint64_t keptBytes() const { return keptBytes_; }
   // Of free slots that still have their space. An estimate: the file system only tells what a whole segment occupies, and that is divided
   // evenly among its written slots. So it is too high where the smaller blocks were freed, and writes may then meet NO_SPACE on the disk.
+  // Where it tells nothing, each slot counts with its full size.
   Task<void> measureKept();  // after a start, once the free slots are known
 
  private:

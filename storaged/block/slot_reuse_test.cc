@@ -154,6 +154,7 @@ TEST(SlotReuse, R8ErasedSlotsAreReusedWhereFilesSeemToOccupyNothing) {
   w.kill();
   w.open();
   w.sim.pass(15'000);
+  EXPECT_LE(w.store->space().freeBytes, kDiskBytes);
   for (uint64_t n = 1; n < count / 2; ++n)
     ASSERT_EQ(w.apply(id(count + 1 + n), 1, 0, text), Errno::OK) << n;
   for (uint64_t n = 2; n <= count; n += 2) ASSERT_TRUE(w.all(id(n)) == text) << n;
