@@ -1,7 +1,26 @@
+find_package(GTest REQUIRED)
+
 # The simulator links all daemons and the client without FUSE; tests/fuse links the FUSE edge with a fake kernel.
 dfs_library(dfs_world sim/world dfs_common)
 dfs_library(dfs_sim sim dfs_world dfs_nameserver dfs_storaged dfs_mirror)
-target_compile_options(dfs_sim_test PRIVATE "SHELL:-mllvm -inline-threshold=0" "SHELL:-mllvm -inlinehint-threshold=0") # its time goes into the libraries
+# Each subfolder holds the tests of one subject, and is the program dfs_sim_SUBJECT_test. dfs_sim_test links all of them.
+add_executable(dfs_sim_test)
+file(GLOB subjects CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/sim sim/*/*_test.cc)
+list(TRANSFORM subjects REPLACE "/.*" "")
+list(REMOVE_DUPLICATES subjects)
+list(REMOVE_ITEM subjects world)
+foreach(subject ${subjects})
+  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/sim/${subject}/*.cc)
+  file(WRITE ${CMAKE_BINARY_DIR}/test-sources/dfs_sim_${subject}_test "${sources}")
+  add_library(dfs_sim_${subject} OBJECT ${sources})
+  target_link_libraries(dfs_sim_${subject} PUBLIC dfs_sim GTest::gtest GTest::gtest_main)
+  target_compile_options(dfs_sim_${subject} PRIVATE "SHELL:-mllvm -inline-threshold=0" "SHELL:-mllvm -inlinehint-threshold=0") # its time goes into the libraries
+  dfs_reuse_headers(dfs_sim_${subject})
+  add_executable(dfs_sim_${subject}_test EXCLUDE_FROM_ALL)
+  target_link_libraries(dfs_sim_${subject}_test PRIVATE dfs_sim_${subject})
+  target_link_libraries(dfs_sim_test PRIVATE dfs_sim_${subject})
+endforeach()
+add_test(NAME dfs_sim_test COMMAND dfs_sim_test)
 dfs_library(dfs_fuse_tests fuse dfs_mount)
 
 # Measured by hand: ninja wire_bench && tests/wire_bench, in a release build.
@@ -15,7 +34,6 @@ add_executable(loader EXCLUDE_FROM_ALL bench/loader.cc)
 target_link_libraries(loader PRIVATE dfs_transfer)
 
 # Tests of POSIX: on whatever file system DFS_POSIX_DIR names, so not among what ctest runs, nor built unless they are asked for.
-find_package(GTest REQUIRED)
 file(GLOB posix_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/posix/*_test.cc)
 add_executable(dfs_posix_tests EXCLUDE_FROM_ALL posix/place.cc ${posix_tests})
 target_include_directories(dfs_posix_tests PRIVATE ${CMAKE_SOURCE_DIR})

@@ -1,4 +1,4 @@
-// Method: the bytes of the records of a secure cluster. tests/sim/security_histories_test.cc has their behaviour.
+// Method: the bytes of the records of a secure cluster. tests/sim/security/security_histories_test.cc has their behaviour.
 
 #include "nameserver/meta/access.h"
 
