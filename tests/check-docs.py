@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that what is cited exists: design rules, documents and link targets, and a manual entry for each health code.
+"""Checks that what is cited exists: design rules, documents, link targets and their anchors, and a manual entry for each health code.
 
 Run from the top of the source tree. Exit code 1 with a line for each offence.
 """
@@ -26,6 +26,7 @@ STRING = r'"(?:\\.|[^"\\])*"'
 MUTATION_TABLE = 'tests/sim/broken_rules.sh'  # its rows begin with the rule that they break
 
 LINK = re.compile(r'\]\(([^)\s]+)(?: "[^"]*")?\)')
+HEADING = re.compile(r' {0,3}#{1,6}\s+(.*?)(?:\s+#+)?\s*$')
 DOCUMENT = re.compile(r'(?<![\w./$}*-])((?:[\w.-]+/)*[\w-][\w.-]*\.md)\b')
 
 # Health codes are the only upper-case string literals with an underscore in the name server. Tools add some to the status as JSON.
@@ -93,13 +94,37 @@ def check_rules(texts, problems):
                     problems.append(f'{path}:{number}: rule {rule} is not defined in {DESIGN}')
 
 
-def check_links(path, text, problems):
+def slug_of(heading):
+    """GitHub's rule: the visible text in lower case, without punctuation except - and _, and with a hyphen for each space."""
+    visible = re.sub(r'\[([^\]]*)\]\([^)]*\)', r'\1', heading)
+    return re.sub(r'[^\w -]', '', visible.lower()).replace(' ', '-')
+
+
+def anchors_of(path, text):
+    """The anchors of a Markdown file's headings. Repeated ones get the suffixes -1, -2 and so on."""
+    anchors = set()
+    for _, line in prose_of(path, text):
+        if heading := HEADING.match(line):
+            anchor = slug = slug_of(heading.group(1))
+            repeats = 0
+            while anchor in anchors:
+                repeats += 1
+                anchor = f'{slug}-{repeats}'
+            anchors.add(anchor)
+    return anchors
+
+
+def check_links(path, text, anchors, problems):
     for number, line in prose_of(path, text):
         for link in LINK.findall(re.sub(r'`[^`]*`', '', line)):
             url = urllib.parse.urlsplit(link)
-            target = os.path.join(os.path.dirname(path), urllib.parse.unquote(url.path))
-            if url.path and not url.scheme and not url.netloc and not os.path.exists(target):
+            if url.scheme or url.netloc:
+                continue
+            target = os.path.normpath(os.path.join(os.path.dirname(path), urllib.parse.unquote(url.path))) if url.path else path
+            if not os.path.exists(target):
                 problems.append(f'{path}:{number}: the link to {link} leads nowhere')
+            elif url.fragment and target in anchors and urllib.parse.unquote(url.fragment) not in anchors[target]:
+                problems.append(f'{path}:{number}: the link to {link} names no heading of {target}')
 
 
 def check_named_documents(path, text, problems):
@@ -136,9 +161,10 @@ def main():
     texts = read_texts(source_files())
     problems = []
     check_rules(texts, problems)
+    anchors = {path: anchors_of(path, text) for path, text in texts.items() if path.endswith('.md')}
     for path, text in texts.items():
         if path.endswith('.md'):
-            check_links(path, text, problems)
+            check_links(path, text, anchors, problems)
         check_named_documents(path, text, problems)
     check_health_codes(texts, problems)
     for problem in problems:
