@@ -1,6 +1,11 @@
 # One library of all folders: each compilation costs seconds. tests/check-sources.py keeps them in layers.
-dfs_library(dfs_common * dfs_schema PkgConfig::XXHASH PkgConfig::SPDLOG PkgConfig::MICROHTTPD PkgConfig::LMDB
+dfs_library(dfs_common * dfs_schema PkgConfig::SPDLOG PkgConfig::MICROHTTPD PkgConfig::LMDB
             PkgConfig::TOML PkgConfig::GNUTLS Threads::Threads)
+# xxHash is compiled in. Only its test links the library, to compare with it.
+target_include_directories(dfs_common SYSTEM PRIVATE ${XXHASH_INCLUDE_DIRS})
+if(DFS_TESTS)
+  target_link_libraries(dfs_common_test PRIVATE PkgConfig::XXHASH)
+endif()
 set_source_files_properties(program/config.cc PROPERTIES COMPILE_DEFINITIONS "DFS_VERSION=\"${PROJECT_VERSION}\"")
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   dfs_compile_alone(base/checksum_avx2.cc -mavx2)
