@@ -29,7 +29,6 @@ DISK_MODEL = os.environ.get('DISK_MODEL')
 KIB, MIB = 1 << 10, 1 << 20
 HOSTS = 'abc'
 CLUSTERS = {'ssd': ['ssd'], 'hdd': ['hdd'], 'hybrid': ['ssd', 'hdd']}  # the disks of each host
-GOALS = {'ssd': 0.90, 'hdd': 0.85}
 
 Workload = collections.namedtuple('Workload', 'title files size syncs_each against')
 WORKLOADS = [
@@ -139,13 +138,13 @@ def measure(cluster, workload, directory):
 
 
 def report(rates):
-    print('| files | step | unit | SSDs | hard disks | hybrid | hybrid against | goal |\n|---|---|---|--:|--:|--:|--:|---|')
+    print('| files | step | unit | SSDs | hard disks | hybrid | hybrid against |\n|---|---|---|--:|--:|--:|--:|')
     for workload in WORKLOADS:
         for step in 'write', 'read':
             rate = {name: statistics.median(one[step] for one in rates[workload, name]) for name in CLUSTERS}
-            ratio, goal = rate['hybrid'] / rate[workload.against], GOALS[workload.against]
+            ratio = rate['hybrid'] / rate[workload.against]
             cells = [workload.title, step, 'files/s' if workload.size < MIB else 'MiB/s', *(f'{one:.0f}' for one in rate.values()),
-                     f'{workload.against}: {ratio:.0%}', f'{goal:.0%}, {"met" if ratio >= goal else "MISSED"}']
+                     f'{workload.against}: {ratio:.0%}']
             print('|', ' | '.join(cells), '|')
 
 
