@@ -214,6 +214,17 @@ TEST(KernelFile, AMisplacedAppendIsRepairedInThePageThatAReaderMayHold) {
   EXPECT_EQ(w.a.kernel.stored, "bbcc");
 }
 
+TEST(KernelFile, AnAppendAtAStaleEndIsRepairedInThePageThatAReaderMayHold) {
+  auto staleEnd = static_cast<uint64_t>(sysconf(_SC_PAGESIZE)) - 4;
+  LateThread w(staleEnd);
+  w.run();
+  w.set(w.b, {.size = true, .to = {.size = 2}});
+  EXPECT_EQ(*w.a.read(w.handle, 0, staleEnd + 4), "aa");
+  ASSERT_EQ(w.a.kernel.size, 2U);
+  EXPECT_TRUE(w.world.wait(w.a.writing(w.handle, staleEnd, "cccccc", true)).ok());
+  EXPECT_EQ(w.a.kernel.stored, "cccccc");
+}
+
 TEST(KernelFile, NewPermissionsReachTheKernelThoughItDiscardsTheReply) {
   LateThread w;
   w.run();

@@ -19,6 +19,7 @@ struct StripeWorld {
   struct Disk {
     uint64_t bytes = 100 * kFragmentBytes;
     bool isUp = true, isLost = false;
+    bool hasReported = true;  // its fragments, to this leader
     std::map<StripePosition, Blocks> fragments;
   };
 
@@ -75,7 +76,7 @@ struct StripeWorld {
         if (blocks.any()) s.fragmentBytes += (*held)[place] = blocks.count() * kFragmentBytes;
       }
       s.room = disk.bytes - std::min(disk.bytes, s.fragmentBytes + s.held.total());
-      s.fragments = held;
+      if (disk.hasReported) s.fragments = held;
       s.stripes = told;
     }
     return all;
@@ -143,6 +144,7 @@ struct StripeWorld {
     }
     auto stores = summaries();
     for (auto& [id, store] : stores) {
+      if (store.fragments == nullptr) continue;
       for (auto& [place, bytes] : *store.fragments) {
         auto& chain = view.chains.at(place.stripe.chain);
         if (!store.alive || !lacksHolder(&chain, id, place)) continue;
@@ -307,6 +309,28 @@ TEST(StripePlanner, AnEmptyStripeGivesWayToADrain) {
   w.node(2).role.duty = Duty::DRAINING;
   w.settle();
   EXPECT_EQ(w.places(2) + w.troubled(), 0u);
+}
+
+TEST(StripePlanner, AnEmptyStripeWhoseOnlyMemberIsLostIsReplacedThoughReportsLag) {
+  StripeWorld w({1, 0}, "ab", 2);  // the second chain keeps the code in use
+  w.settle();
+  auto lost = w.first().target(0);
+  NodeId other(lost == NodeId(1) ? 2 : 1);
+  for (auto& [id, chain] : w.view.chains) chain.members.at(0).node = other;
+  w.setLost(lost, true);
+  w.disks[lost].hasReported = false;  // so only the head can tell that the stripe is empty
+  w.step();
+  ASSERT_TRUE(w.first().isClosed);
+
+  w.step(0);  // the head has not reported for the epoch that closed it
+  EXPECT_TRUE(w.first().isClosed);
+  for (int i = 0; i < 5; ++i) {
+    w.step();
+    w.step(0);
+  }
+  EXPECT_EQ(w.places(lost.value), 0U);
+  EXPECT_EQ(w.first().target(0), other);
+  EXPECT_FALSE(w.first().isClosed);
 }
 
 }  // namespace

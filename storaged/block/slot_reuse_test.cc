@@ -2,6 +2,7 @@
 // end the store in any way, and fill it again. It must report the erased space as free, take as many blocks as at first, and keep the
 // contents of all. DFS_SIM_SEEDS runs more seeds.
 
+#include "tests/sim/world/sim_file.h"
 #include "tests/support/storaged/index_audit.h"
 #include "tests/support/storaged/test_store.h"
 
@@ -122,12 +123,86 @@ TEST(SlotReuse, R8ErasedSpaceIsFreeAcrossRestartsWithoutHolePunching) {
   }
 }
 
+struct UnpunchedSegment : World {
+  // Some slots of one segment are written and synced, on a file system without hole punching.
+  static constexpr uint64_t kBlocks = 6, kBytesEach = 300U << 10;
+
+  UnpunchedSegment() : World(1, kDiskBytes) {
+    machine().disk.setPunches(false);
+    store->finalizeFormat();
+    write(kBlocks);
+  }
+
+  void write(uint64_t blocks) {
+    const std::string text(kBytesEach, 'x');
+    for (; blocks > 0; --blocks) ASSERT_EQ(apply({ChainId(1), ++created}, 1, 0, text), Errno::OK);
+    ASSERT_EQ(sync(), Errno::OK);
+    sim.pass(15'000);
+  }
+  void erase(uint32_t blocks) {
+    for (auto block : store->list(BlockId(), blocks))
+      ASSERT_EQ(store->erase(block).wait(sim.scope), Errno::OK);
+    ASSERT_EQ(sync(), Errno::OK);
+    sim.pass(15'000);
+  }
+  void refillAndFreeOneSlot() {
+    ASSERT_EQ(unitsOnDisk(), 0U) << "the segment was not emptied";
+    write(2);
+    erase(1);
+    ASSERT_EQ(unitsOnDisk(), 2 * kBytesEach / kUnitBytes);
+  }
+  void expectOneReusableSlot() {
+    auto reusable = store->space().freeBytes + machine().disk.usedBytes() - kDiskBytes;
+    EXPECT_GE(reusable, kBytesEach);
+    EXPECT_LT(reusable, kBytesEach + kBytesEach / 4);  // slots for checksums count too
+  }
+
+  uint64_t created = 0;
+};
+
 TEST(SlotReuse, R8UnwrittenSlotsOfARefilledSegmentAreNotCountedAsFreeSpace) {
-  Refills(26).run(4);
+  UnpunchedSegment w;
+  w.erase(UnpunchedSegment::kBlocks);
+  w.refillAndFreeOneSlot();
+  w.expectOneReusableSlot();
+
+  w.store->close().wait(w.sim.scope);
+  w.kill();
+  w.open();
+  w.sim.pass(15'000);
+  w.expectOneReusableSlot();
 }
 
 TEST(SlotReuse, R8ErasedSpaceIsFreeAfterAPowerCutWhileASegmentIsEmptied) {
-  Refills(7).run(4);
+  UnpunchedSegment w;
+  auto& disk = w.machine().disk;
+  std::vector<SimDisk::Copy> cuts;
+  disk.onStep([&]() { cuts.push_back(disk.copy()); });
+  w.erase(UnpunchedSegment::kBlocks);
+  disk.onStep(nullptr);
+  ASSERT_EQ(w.unitsOnDisk(), 0U);
+  // The truncation is not synced, so a power cut may bring the file's length back without its space.
+  auto hasOldLength = [](const SimDisk::Copy& cut) {
+    return cut.files.at("/store/segments/000000")->size > 0;
+  };
+  auto last = disk.copy();
+  for (int tries = 0; tries < 100 && !hasOldLength(last); ++tries) last = disk.copy();
+  ASSERT_TRUE(hasOldLength(last));
+  cuts.push_back(last);
+
+  bool leftSpaceWithoutBlocks = false;
+  for (size_t i = 0; i < cuts.size() && !HasFailure(); ++i) {
+    SCOPED_TRACE(i);
+    w.powerCut();
+    disk.putBack(cuts[i]);
+    bool hasSpace = w.unitsOnDisk() > 0;
+    w.open();
+    leftSpaceWithoutBlocks |= hasSpace && w.store->blockCount() == 0;
+    w.erase(UnpunchedSegment::kBlocks);
+    w.refillAndFreeOneSlot();
+    w.expectOneReusableSlot();
+  }
+  EXPECT_TRUE(leftSpaceWithoutBlocks);
 }
 
 TEST(SlotReuse, R8AnUnusedSegmentIsEmptiedWhereFilesSeemToOccupyNothing) {

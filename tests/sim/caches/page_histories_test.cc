@@ -151,6 +151,43 @@ TEST(PageHistories, V7AnEvictedHolderHasWrittenWithoutACommit) {
   }
 }
 
+TEST(PageHistories, V7AnAppendAtAStaleEndExposesNoPadding) {
+  // The test acts as the appending thread, which stalls after it has chosen its offset.
+  KeptPages c(1);
+  auto appender = c.get<Outcome<Vfs::Opened>>(c.cached().open({c.vfs(0), 0}, O_RDWR))->handle;
+  auto inodeLock = c.get<kj::Own<FifoLock::Hold>>(c.cached().lock());
+  auto staleEnd = c.cached().size();
+  ASSERT_EQ(staleEnd, KeptPages::kBytes);
+
+  ASSERT_TRUE(c.get(c.vfs(1).setattr(c.ino, {.size = true, .to = {.size = 2}}, nullptr, {})).ok());
+  ASSERT_EQ(c.readCached(), "aa");  // the rest of that page is zeros
+  ASSERT_EQ(c.cached().size(), 2U);
+
+  auto data = kj::heapArray<kj::byte>({'b', 'b'});
+  ASSERT_TRUE(
+      c.get(c.vfs(0).write(appender, staleEnd, kj::mv(data), {.append = true}, nullptr)).ok());
+  c.cached().store(staleEnd + 1, staleEnd + 2, nullptr);  // only raises the size
+  inodeLock = nullptr;
+  EXPECT_EQ(*c.get<Outcome<std::string>>(c.cached().splice({c.vfs(0), c.reader}, 0, 8)), "aabb");
+}
+
+TEST(PageHistories, AStatThatReturnsLongAfterAFailoverRevivesNoOldSize) {
+  // The test acts as the thread in stat(2), which stalls before the kernel has taken the reply.
+  KeptPages c(3);
+  auto asked = c.client(0).kernel->traits().attrVersion;
+  auto reply = *c.get(c.vfs(0).getattr(c.ino));
+  auto timeoutMs = c.vfs(0).timeoutMs(reply);
+  ASSERT_GT(timeoutMs, 0U);
+  c.vfs(0).timeoutGiven(c.ino);
+  c.pass(timeoutMs + 2000);  // by the mount's clock it is long over
+
+  c.changeLeader();
+  ASSERT_EQ(c.write(1, c.writer, c.all('a') + "more"), Errno::OK);
+  c.commit();
+  ASSERT_TRUE(c.done(100, c.cached().accept(reply, timeoutMs, asked)));
+  EXPECT_EQ(c.get<Outcome<Attr>>(c.cached().stat({c.vfs(0), 0}))->size, KeptPages::kBytes + 4);
+}
+
 TEST(PageHistories, V13AnUnchangedFileIsNotFetchedAgain) {
   using Stop = KeptPages::Stop;
   KeptPages c(3);

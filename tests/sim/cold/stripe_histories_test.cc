@@ -472,6 +472,23 @@ TEST(StripeHistories, Z6ATruncationTakesNoMoreSpaceAndItsTailStaysGone) {
   c.expectClean();
 }
 
+TEST(StripeHistories, Z6ATrimCountsThePaddingOfFragments) {
+  // Two replicas of 6 units take less than the fragments of 7, but more than 7 * 5 / 3.
+  constexpr size_t kLength = size_t{7} * kUnitBytes, kKept = size_t{6} * kUnitBytes;
+  StripeHistory c(StripeHistory::shapeWith(5), 0);
+  ASSERT_EQ(c.overwrite(0, kLength), Errno::OK);
+  c.makeCold({3, 2});
+  ASSERT_TRUE(c.eventually([&]() { return c.dataBytes() <= size_t{15} * kUnitBytes; }));
+  ASSERT_EQ(c.oracle().coldBlocks(), 1U);
+  ASSERT_GT(c.dataBytes(), 2 * kKept);
+
+  c.expected.resize(kKept);
+  SetAttr set{.size = true, .to = {.size = kKept}};
+  ASSERT_TRUE(c.get(c.vfs(0).setattr(c.file, set, nullptr, {})).ok());
+  EXPECT_TRUE(c.eventually([&]() { return c.dataBytes() == 2 * kKept; }, 30'000)) << c.dataBytes();
+  EXPECT_TRUE(c.isIntact());
+}
+
 TEST(StripeHistories, Z9AnOlderDiskThatIsAdmittedRevivesNothing) {
   StripeHistory c(4, {2, 2});
   auto chain = c.chainStores(), others = c.otherHolders();

@@ -134,6 +134,29 @@ TEST(GroupHistories, R5WithoutRoomOnAQuorumCreatingFailsAndRemovingGoesOn) {
   EXPECT_TRUE(c.says(c.leading(), "NAMES_FULL"));
 }
 
+TEST(GroupHistories, R5ANewLeaderSaysNoEnospcWhileAVoterMayStillConnect) {
+  // The leader's disk fills, and whichever follower takes over cannot reach the other.
+  GroupHistory c;
+  c.churn(1);
+  auto full = c.leading();
+  auto one = c.nameMachine(c.follower()), other = c.nameMachine(c.follower(1));
+  c.world.network.cut(one, other);
+  c.world.network.cut(other, one);
+  auto& disk = c.machineOf(c.nameMachine(full)).disk;
+  disk.setCapacity(disk.usedBytes() + 1000);
+  ASSERT_TRUE(c.passUntil([&]() { return c.leader().value_or(full) != full; }, 10'000));
+
+  auto tookOverMs = c.nowMs();
+  auto createAfter = [&](uint64_t ms) {
+    EXPECT_LE(c.nowMs(), tookOverMs + ms);
+    c.passUntil([&]() { return c.nowMs() >= tookOverMs + ms; }, ms);
+    return c.get(c.vfs(0).symlink(kRootInode, std::to_string(ms), "t", {})).err();
+  };
+  EXPECT_EQ(createAfter(200), Errno::OK);
+  EXPECT_EQ(createAfter(2600), Errno::OK) << "a lost dial is repeated only after 2.5 s";
+  EXPECT_EQ(createAfter(4000), Errno::NO_SPACE) << "the silent voter no longer counts";
+}
+
 TEST(GroupHistories, O4AColdStartWithOneWrongClockOfTwoDoesNotGoBack) {
   GroupHistory c;
   auto before = c.get(c.vfs(0).symlink(kRootInode, "before", "t", {}))->ctime;

@@ -110,6 +110,31 @@ TEST(CapacityHistories, AbandonedWritesDoNotWaitForTheSpaceOfTheirOwnFile) {
   EXPECT_GT(c.store(0).store().space().freeBytes, size);
 }
 
+TEST(CapacityHistories, R9AStoreThatGoesDownFullCountsAsFullUntilItReturns) {
+  constexpr uint64_t kDiskBytes = 256U << 20;
+  History c({.stores = 2, .replicas = 2, .storeDiskBytes = kDiskBytes});
+  auto file = c.make(0, "f");
+  auto allocate = [&]() {
+    return c.get(
+        c.vfs(0).fallocate(file.opened.handle, SpaceChange::ALLOCATE, 0, 1U << 20, false, nullptr));
+  };
+  auto& disk = c.machineOf(c.storeName(1)).disk;
+  disk.setCapacity(disk.usedBytes());
+  c.pass(2'000);
+  ASSERT_EQ(c.get(c.vfs(0).statfs(kRootInode))->bytesFree, 0U);
+
+  c.killStore(1);
+  disk.setCapacity(kDiskBytes);
+  c.pass(10'000);
+  EXPECT_EQ(c.get(c.vfs(0).statfs(kRootInode))->bytesFree, 0U);
+  EXPECT_EQ(allocate(), Errno::NO_SPACE);
+
+  c.startStore(1);
+  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+  c.pass(2'000);
+  EXPECT_EQ(allocate(), Errno::OK);
+}
+
 TEST(CapacityHistories, SparseBlocksHealAndStaySparse) {
   ThinImage c({.stores = 3, .replicas = 2, .replaceAfterMs = 5'000});
   c.killStore(1);
