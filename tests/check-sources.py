@@ -99,6 +99,10 @@ HOST_CALLS = re.compile(
 HOST_FILES = ('common/host/real_', 'common/async/worker_pool', 'common/storage/lmdb_kv', 'common/host/launch', 'common/host/stopwatch.h',
               'fuse-client/main.cc', 'tools/', 'tests/')
 
+# pkill -f, kill $(pgrep -f ...) and pgrep -f ... | xargs kill, in a shell command or a Python list.
+FULL_MATCH = r'''\b[^;|&)]*[ '"](?:-[acfilnovx]*f[acfilnovx]*|--full)\b'''
+KILL_BY_PATTERN = re.compile(rf'\bpkill{FULL_MATCH}|\bkill [^;|&]*\$\(pgrep{FULL_MATCH}|\bpgrep{FULL_MATCH}[^;&]*\| *xargs [^;|&]*kill\b')
+
 
 def folder_of(path):
     folder = os.path.dirname(path)
@@ -182,6 +186,15 @@ def check_habits(path, text, problems):
         problems.append(f'{path}: a header starts with #pragma once')
 
 
+def check_kills(path, text, problems):
+    """A pattern over all command lines can match a process that the test did not start."""
+    if not path.startswith('tests/') or path == 'tests/check-sources.py':
+        return
+    for number, line in enumerate(text.splitlines(), 1):
+        if KILL_BY_PATTERN.search(line):
+            problems.append(f'{path}:{number}: kills by a pattern; use a pid, or kill_matching of tests/cluster/lib.sh')
+
+
 def check_type_names(path, text, defined, problems):
     """The linker silently merges the inline functions of two types with one name."""
     namespace = ''
@@ -243,6 +256,7 @@ def main():
             check_list_walks(path, text, problems)
             check_type_names(path, text, types, problems)
         check_habits(path, text, problems)
+        check_kills(path, text, problems)
     check_posix_table(set(files), problems)
     for problem in problems:
         print(problem)

@@ -22,7 +22,7 @@ mkdir -p "$M2/logs"
 echo text > "$M2/logs/log"
 "$DFS" umount "$M2"
 dev start mount2
-python3 - "$M1/logs" "$(pgrep -f -- "dfs-mount $M1 ")" <<'P'
+python3 - "$M1/logs" "$(member mounts pid)" <<'P'
 import os, signal, sys
 logs, pid = sys.argv[1], int(sys.argv[2])
 fd = os.open(f'{logs}/log', os.O_WRONLY | os.O_APPEND)
@@ -50,7 +50,7 @@ fsck_clean
 
 say "programs get an error though a thread of the killed mount stays"
 # As one does that waits for a page in the kernel: somebody else holds the connection too.
-timeout -k 1 20 python3 - "$M2" "$(pgrep -f -- "dfs-mount $M2 ")" <<'P' || fail "they wait for ever"
+timeout -k 1 20 python3 - "$M2" "$(pid_of_mount "$M2")" <<'P' || fail "they wait for ever"
 import ctypes, errno, os, signal, sys
 mount, pid = sys.argv[1], int(sys.argv[2])
 PIDFD_GETFD = 438
@@ -68,7 +68,7 @@ P
 say "each time a new mount takes the place of a killed one, and they count as one trouble"
 dev start mount1
 for i in {1..10}; do
-  kill -9 "$(pgrep -f -- "dfs-mount $M1 ")"
+  kill -9 "$(member mounts pid)"
   dev start mount1
   ls "$M1" > /dev/null || fail "the new mount does not answer, round $i"
 done

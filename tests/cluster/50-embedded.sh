@@ -33,7 +33,7 @@ before=$(pgrep -f -- "dfs-nameserver --data $data/")
 [ "$(pgrep -f -- "dfs-nameserver --data $data/")" != "$before" ] || fail "the old name server goes on"
 
 say "a killed mount: the cluster ends, the next start cleans up"
-pkill -9 -f -- "dfs-mount $ROOT/m1" || fail "no process to kill"
+kill -9 "$(pid_of_mount "$ROOT/m1")" || fail "no process to kill"
 until_true 20 gone || fail "$(pgrep -af -- "$data/")"
 "$DFS_MOUNT" "$ROOT/m1" --data "$data" --log-file "$ROOT/m1.log" > /dev/null
 [ "$(cat "$ROOT/m1/f")" = hello ]

@@ -48,26 +48,27 @@ grep -q "Size: $size " "$ROOT/out" || fail "stat says: $(cat "$ROOT/out")"
 [ "$(stat -c %s "$M1/d/held")" = 7 ] || fail "the write does not show"
 
 say "programs end although what they wrote is still on its way"
-python3 - "$M1" "$ROOT" <<'P' & writers=$!
+python3 - "$M1" "$ROOT" > "$ROOT/children" <<'P' & writers=$!
 import os, sys, time
 files = [os.open(f'{sys.argv[1]}/late{i}', os.O_RDWR | os.O_CREAT) for i in range(8)]
 for f in files:
     os.write(f, bytes(100000))
 for i, f in enumerate(files):
-    if os.fork() == 0:
+    if (child := os.fork()) == 0:
         while not os.path.exists(sys.argv[2] + '/stopped'):
             time.sleep(0.02)
         os.write(f, bytes(100000))
         while i % 2:
             time.sleep(1)
         os._exit(0)
+    print(child, flush=True)
     os.close(f)
 P
 wait $writers
 for s in store1 store2 store3; do dev stop $s; done
 touch "$ROOT/stopped"
 sleep 1
-pkill -TERM -f -- "$M1 $ROOT" || true
+xargs kill -TERM < "$ROOT/children" 2> /dev/null || true # half of them end by themselves
 until_true 5 eval '! pgrep -f -- "$M1 $ROOT" > /dev/null' || fail "they go on: $(ps -eo pid,stat,wchan,args | grep -- "$M1 $ROOT")"
 for s in store1 store2 store3; do dev cont $s; done
 "$DFS" sync "$M1"

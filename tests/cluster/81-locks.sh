@@ -95,7 +95,7 @@ timeout 30 flock "$M2/locks/job" true || fail "the lock of a killed process is s
 say "the holder's mount is stopped, as if its machine were cut off"
 flock "$M1/locks/job" sleep 60 & first=$!
 expect_held /locks/job held 1
-pid=$(pgrep -f -- "dfs-mount $M1 ")
+pid=$(member mounts pid)
 kill -STOP "$pid"
 start=$SECONDS
 timeout 60 flock "$M2/locks/job" true || fail "the lock of a mount that is cut off is still there"

@@ -8,8 +8,7 @@ mode=$(stat -c %a /dev/fuse)
 extra_cleanup() {
   chmod "$mode" /dev/fuse
   [ ! -e "$ROOT/fuse.conf" ] || cp -p "$ROOT/fuse.conf" /etc/fuse.conf
-  pkill -9 -u "$user" 2> /dev/null
-  sleep 0.3
+  kill_leftovers # userdel refuses a user with processes
   userdel "$user" 2> /dev/null
   true
 }
@@ -102,7 +101,8 @@ until_true 30 quiet_now || fail "$(pgrep -au "$user")"
 
 say "it recovers from a crash, and keeps its embedded cluster"
 as dfs-mount "$home/m" -o recover > /dev/null
-as bash -ec 'cd "$0"; exec 3< f; cat f; pkill -9 -f "^dfs-mount $0"; dfs stats --json -n 1 . | grep -q recoveries.:1; grep -qx mine <&3' "$home/m"
+as bash -ec 'cd "$0"; exec 3< f; cat f; kill -9 "$1"; dfs stats --json -n 1 . | grep -q recoveries.:1; grep -qx mine <&3' \
+  "$home/m" "$(pid_of_mount "$home/m")"
 [ "$(as cat "$home/m/f")" = mine ]
 as dfs fsck "$home/m" | tail -1 | grep -q "0 errors" || fail "fsck"
 as dfs umount "$home/m"

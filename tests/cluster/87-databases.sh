@@ -52,12 +52,12 @@ stop() { kill -INT "$server"; wait "$server" || fail "no clean end: $(tail "$own
 ask() { as "$bin/psql" -AtqX -c "$1" postgres; }
 # Its processes: the first one has our directory in its arguments, the others its cluster_name in their titles.
 ours="^($bin/postgres -D $ROOT|postgres: dfs-test-$$:)"
-none_of_it() { ! pkill -9 -u postgres -f "$ours"; }
+none_of_it() { ! kill_matching KILL "$ours"; }
 kill_all_of_it() {
   until_true 30 none_of_it || fail "processes that cannot be killed: $(pgrep -u postgres -f -a "$ours")"
   wait "$server" || true
 }
-extra_cleanup() { pkill -9 -u postgres -f "$ours"; true; }
+extra_cleanup() { kill_matching KILL "$ours"; true; }
 
 # Each transaction of pgbench changes the three balances and writes one line of history.
 check() {

@@ -4,9 +4,14 @@
 # DFS_PROFILE the kind of cluster that `up` makes: by default a secure group of three name servers (docs/testing.md).
 set -euo pipefail
 export LC_ALL=C.UTF-8
-PATH=/usr/bin:/bin:$PATH # a wrapper around python3, as pyenv has it, takes longer than some tests wait
-
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+
+# The script starts again under a subreaper, whose descendants are exactly its processes. So its lines before this file run twice.
+PROCESSES=(/usr/bin/python3 -S -I "$here/lib/processes.py")
+[ $$ != 1 ] || export TEST_REAPER=1 # the first process of a PID namespace adopts orphans anyway
+[[ ${TEST_REAPER:-} = @($$|$PPID) ]] || exec "${PROCESSES[@]}" run "$BASH" "-h${-//[^x]/}" "$0" "$@"
+
+PATH=/usr/bin:/bin:$PATH # a wrapper around python3, as pyenv has it, takes longer than some tests wait
 DFS_BUILD=${DFS_BUILD:-$here/../../build/release}
 DFS=$DFS_BUILD/tools/dfs
 DFS_MOUNT=$DFS_BUILD/fuse-client/dfs-mount
@@ -32,6 +37,7 @@ fi
 
 finish() {
   local code=$?
+  trap : TERM INT HUP
   set +e
   if ! stop_watcher && [ $code -eq 0 ]; then
     echo "FAILED: the watcher has died" >&2
@@ -49,11 +55,11 @@ finish() {
   [ ${#CONTAINERS[@]} -eq 0 ] || kill -9 "${CONTAINERS[@]}"
   [ -e "$ROOT/c/cluster.json" ] && timeout 60 "$DFS" dev down --root "$ROOT/c" > /dev/null 2>&1
   grep -F " $ROOT/" /proc/self/mountinfo | awk '{print $5}' | sort -r | while read -r m; do umount -l "$m"; done
-  pkill -9 -f -- "$ROOT/" 2>/dev/null
-  sleep 0.2
+  kill_leftovers
   rm -rf "$ROOT"
   exit $code
 }
+kill_leftovers() { "${PROCESSES[@]}" kill-all; } 2> /dev/null # all that the script has started; the subreaper reports survivors
 trap finish EXIT
 
 fail() { echo "FAILED: $*" >&2; exit 1; }
@@ -106,6 +112,15 @@ look_on() { # Another mount reads names, attributes and beginnings of files all 
   echo $! > "$ROOT/looker.pid"
   disown $!
 }
+pid_of_mount() { # DIRECTORY: of the dfs-mount that serves it. Does not access the mount, which may hang
+  local device owner notes=/run/dfs/mounts
+  read -r device owner < <(awk -v path="$1" '$5 == path && / - fuse\.dfs / { device = $3; owner = $NF }
+    END { sub(/.*user_id=/, "", owner); print substr(device, 3) + 0, owner + 0 }' /proc/self/mountinfo)
+  [ "$owner" = 0 ] || notes=/tmp/dfs-mounts-$owner
+  device=$((device & 0xff | device >> 8 << 20)) # st_dev, for major number 0
+  jq -e --arg path "$1" 'select(.path == $path and .pid > 1).pid' "$notes/$device.json" | grep . # in a container it is 1
+}
+kill_matching() { "${PROCESSES[@]}" kill "$@"; } # SIGNAL PATTERN: among this test's processes; for those whose pid cannot be known
 stop_watcher() { # fails if the loop of look_on or its mount has ended already
   [ -e "$ROOT/looker.pid" ] || return 0
   kill -9 "$(< "$ROOT/looker.pid")" && pgrep -f -- "dfs-mount $ROOT/looker " > /dev/null

@@ -27,7 +27,7 @@ await_load "$ROOT/journal"
 sleep 2
 echo "only after the backup" | dd of="$M1/note" conv=fsync status=none
 leader=$(of_leader data) # a follower may lag
-pkill -9 -f -- "--data $C/"
+jq '.nameservers[], .stores[] | .pid | select(. > 0)' "$C/cluster.json" | xargs kill -9
 dev kill mount1
 wait $load || true
 disks > "$ROOT/disks"

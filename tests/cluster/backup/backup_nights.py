@@ -34,7 +34,7 @@ case $moment in
 esac
 '''
 FAULTS_OF_READING = {  # at the call that reads the files
-    'the mount is killed': 'pkill -KILL -f "dfs-mount $WORK/tmp/dfs-run"',
+    'the mount is killed': 'for run in $(pgrep -s "$session" -x dfs); do pkill -KILL -P "$run" -x dfs-mount; done',
     'the directory is moved': 'mv "$ABOVE" "$ABOVE.aside"; ls "$ABOVE"; mv "$ABOVE.aside" "$ABOVE"',
     'the link is changed': 'ln -sfn "$WORK/decoy" "$WORK/link"',
     'a path is too long': ':',

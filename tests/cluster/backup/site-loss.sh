@@ -124,7 +124,7 @@ start_slow_backup() {
 }
 say "a backup that is told to stop leaves no lock"
 start_slow_backup
-pkill -TERM -f "dfs snapshot run $D --name slow"
+kill_matching TERM "dfs snapshot run $D --name slow"
 if wait $!; then fail "an interrupted backup has succeeded"; fi
 if is_locked; then fail "the repository stays locked"; fi
 
@@ -143,7 +143,7 @@ equal "$(saved)" "$before"
 
 say "the lock of a killed backup does not fail the next one"
 start_slow_backup
-pkill -KILL -f "^restic backup .*--limit-upload 1000 -- $D"
+kill_matching KILL "^restic backup .*--limit-upload 1000 -- $D"
 if wait $!; then fail "a killed backup has succeeded"; fi
 is_locked || fail "the test shows nothing"
 backup usb
@@ -151,7 +151,7 @@ backup usb
 say "nor does the exclusive lock of a killed prune"
 backup usb check --read-data --limit-download 100 &> "$ROOT/said" & # takes the same lock, and holds it long enough
 until_true 60 grep -q 'load indexes' "$ROOT/said" || fail "the check does not start: $(cat "$ROOT/said")"
-pkill -KILL -f '^restic check --read-data --limit-download 100$'
+kill_matching KILL '^restic check --read-data --limit-download 100$'
 if wait $!; then fail "a killed check has succeeded"; fi
 is_locked || fail "the test shows nothing"
 backup usb > /dev/null

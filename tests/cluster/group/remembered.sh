@@ -37,6 +37,6 @@ say "a killed mount's lock passes on long before its session would end"
 flock "$ROOT/m/f" sh -c "touch '$ROOT/locked'; exec sleep 60" &
 until_true 10 test -e "$ROOT/locked" || fail "no lock"
 ! flock -n "$M1/f" true || fail "the lock does not hold"
-kill -9 "$(pgrep -f -- "dfs-mount $ROOT/m ")"
+kill -9 "$(pid_of_mount "$ROOT/m")"
 timeout 6 flock "$M1/f" true || fail "the lock is still held"
 pkill -P $!

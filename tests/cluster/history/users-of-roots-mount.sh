@@ -97,7 +97,7 @@ held = [socket.socket(socket.AF_UNIX) for _ in range(8)]
 for s in held:
     s.connect(sys.argv[1])
 while not os.path.exists("enough"):
-    time.sleep(0.1)' "$socket" "$ROOT/" &
+    time.sleep(0.1)' "$socket" &
 done
 until_true 9 deputies 32 || fail "they have not begun"
 pid=$(pgrep -of -- "$pattern") # the newest may be a connector before its exec

@@ -74,4 +74,5 @@ sync_with_fault() { # DIRECTORY PLACE ACTION: as stream_fault.py takes them
   DFS_SSH="python3 ${here:?}/lib/stream_fault.py $2 ${3@Q} $DFS_SSH" standby mirror sync "$1" -q
 }
 restart() { echo "$DFS dev kill --root $1 $2; $DFS dev start --root $1 $2"; } # CLUSTER ID: an action
+killing_sender() { echo "${PROCESSES[*]} kill KILL '^$DFS mirror serve $1'"; } # DIRECTORY: an action; it may have exited already
 snapshots_of() { find "$1/.snap" -mindepth 1 -maxdepth 1 -name "$2" -printf '%f\n' | sort; } # DIRECTORY PATTERN

@@ -52,7 +52,7 @@ for fault in 'kill -9 $PARENT' "$(restart "$ROOT/standby" name1)" "$(filling tar
   for frame in $(seq 0 $((last + 1))); do survives "$frame" "$fault"; done
 done
 # The sender is ahead: it has sent all steps by the time that the first ones have passed.
-for fault in "pkill -9 -f '^$DFS mirror serve $A'" "$(filling source-disk)" leader; do
+for fault in "$(killing_sender "$A")" "$(filling source-disk)" leader; do
   say "$fault"
   for frame in 0 1 2 $((last - 1)) $last $((last + 1)); do
     survives "$frame" "${fault/#leader/export DFS_KEYS=$DFS_KEYS; $(restart "$ROOT/c" "$(of_leader id)")}"

@@ -72,7 +72,7 @@ promote_and_return() {
 standby_name=$(jq -r '.nameservers[0].id' standby/cluster.json)
 
 # shellcheck disable=SC2016
-for fault in end flip 'kill -9 $PARENT' "pkill -9 -f '^$DFS mirror serve $A'"; do
+for fault in end flip 'kill -9 $PARENT' "$(killing_sender "$A")"; do
   say "$fault"
   change
   equal "$(sync_with "$fault" | grep -c exit)" 1

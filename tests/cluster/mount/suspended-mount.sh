@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../lib.sh"
 unset DFS_OPTION DFS_WATCHED # it is about writes that are not saved yet, and a reader would save them
 up --stores 2 --mounts 2 --replicas 2
-pid=$(pgrep -f -- "dfs-mount $M1 ")
+pid=$(member mounts pid)
 extra_cleanup() { kill -CONT "$pid"; }
 a=$M1/d b=$M2/d
 head -c 90M /dev/urandom > "$ROOT/large" # more than a mount keeps in memory

@@ -9,7 +9,7 @@ for i in $(seq 50); do head -c 30000 /dev/urandom > "$ROOT/files/$i"; done
 mounted() { [ -n "$(findmnt -n -t fuse.dfs --nocanonicalize --mountpoint "$m")" ]; }
 start_mount() {
   "$DFS_MOUNT" "$m" --nameserver "$(member nameservers address)" --log-file "$ROOT/m.log"
-  pid=$(pgrep -f -- "dfs-mount $m ")
+  pid=$(pid_of_mount "$m")
 }
 
 say "the client dies as soon as the unmount returns"

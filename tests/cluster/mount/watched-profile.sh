@@ -12,11 +12,11 @@ fi
 
 up --open --nameservers 1 --stores 1 --replicas 1 --mounts 0
 loop=$(< "$ROOT/looker.pid")
+mount=$(pid_of_mount "$ROOT/looker")
 scanning() { pgrep -P "$loop" -x timeout > "$ROOT/scan"; }
 case $1 in
   errors)
     echo "$loop" > "$2"
-    mount=$(pgrep -f -- "dfs-mount $ROOT/looker ")
     kill -STOP "$mount" # so that a scan lasts
     until_true 20 scanning || fail "the watcher does not read"
     scan=$(< "$ROOT/scan")
@@ -31,5 +31,8 @@ case $1 in
     kill -9 "$loop"
     until_true 10 test ! -e "/proc/$loop"
     ;;
-  mount) pkill -9 -f -- "dfs-mount $ROOT/looker " ;;
+  mount)
+    kill -9 "$mount"
+    until_true 10 test ! -e "/proc/$mount/exe"
+    ;;
 esac

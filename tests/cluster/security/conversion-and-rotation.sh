@@ -11,7 +11,7 @@ says host1 "dfs status" '^security open'
 ends_with 1 'dfs security prepare' on host1 "dfs invite client"
 ends_with 1 'dfs security prepare' on host1 "dfs security on"
 
-on host4 "exec python3 $here/load.py /mnt/dfs/load /srv/journal 900" > "$ROOT/load.out" 2>&1 &
+on host4 "echo \$\$ > /run/load.pid; exec python3 $here/load.py /mnt/dfs/load /srv/journal 900" > "$ROOT/load.out" 2>&1 &
 load=$!
 progresses() {
   local before
@@ -68,7 +68,7 @@ denied host4 "DFS_KEYS=/srv/none dfs join --key-only $unused" 'dfs invite'
 
 say "nothing is lost"
 kill -0 $load || fail "the load has failed: $(cat "$ROOT/load.out")"
-on host4 "pkill -f '^python3 .*load.py'"
+on host4 'kill "$(cat /run/load.pid)"'
 wait $load || true
 says host1 "timeout 60 python3 $here/load.py verify /mnt/dfs/load $ROOT/host4/srv/journal" 'promises kept'
 members_are host4 host1 host2 host3

@@ -57,9 +57,9 @@ says host7 "dfs leave --yes" 'stays valid: it is in use on host6 at 10.77.0.6'
 says host7 "dfs join $(invite host1 client --read-only)" 'stays valid: it is in use on host6 at 10.77.0.6'
 ends_with 1 'by its id: .*joined .*, in use.*joined' on host1 "dfs machine revoke host6"
 on host7 "dfs leave --yes" > /dev/null
-on host6 "mkdir /mnt/busy && dfs-mount /mnt/busy --nameserver host1:7400 && cd /mnt/busy && setsid -f sleep 987" &> /dev/null
+on host6 "mkdir /mnt/busy && dfs-mount /mnt/busy --nameserver host1:7400 && cd /mnt/busy && { setsid sleep 987 & echo \$! > /run/busy.pid; }" &> /dev/null
 for _ in 1 2; do ends_with 1 '/mnt/busy is in use, so nothing was changed' on host6 "dfs leave --yes"; done
-on host6 "grep -q ' /mnt/dfs ' /proc/mounts && pkill -xf 'sleep 987'"
+on host6 "grep -q ' /mnt/dfs ' /proc/mounts && kill \$(cat /run/busy.pid)"
 on host6 "mkdir /mnt/dfs/inner && dfs-mount /mnt/dfs/inner --nameserver host1:7400"
 says host6 "dfs leave --yes && ! grep ' /mnt/dfs' /proc/mounts" 'has left'
 

@@ -64,7 +64,7 @@ ends_with 1 "$lost" run_below "mount --bind $M2 $M1"
 mkdir "$ROOT/doomed"
 "$DFS_MOUNT" "$ROOT/doomed" --nameserver "$(member nameservers address)" --log-file "$ROOT/c/log/doomed.log"
 ends_with 1 "$lost" "$DFS" snapshot run "$ROOT/doomed/above/dir" -- sh -c \
-  "kill -9 $(pgrep -f -- "dfs-mount $ROOT/doomed " | xargs); while ls $ROOT/doomed/above/dir; do sleep 0.1; done"
+  "kill -9 $(pid_of_mount "$ROOT/doomed"); while ls $ROOT/doomed/above/dir; do sleep 0.1; done"
 equal "$(fields .name snapshot ls "$M1")" ""
 
 say "other changes above the directory do not disturb it"

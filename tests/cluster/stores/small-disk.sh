@@ -2,12 +2,7 @@
 # An embedded cluster on a small disk that it fills, and others to the last byte: health says so, the full one can be unmounted and mounted
 # again, and a removal makes room for the next file within seconds. On ext4, and on btrfs, which writes beside what lies there.
 . "$(dirname "$0")/../lib.sh"
-extra_cleanup() {
-  timeout 30 "$DFS" umount "$ROOT/m" > /dev/null 2>&1
-  pkill -f -- "$ROOT/disk/data/"
-  until_true 1 eval '! pgrep -f -- "$ROOT/disk/data/" > /dev/null'
-  umount -l "$ROOT/disk" 2> /dev/null
-}
+extra_cleanup() { timeout 30 "$DFS" umount "$ROOT/m" > /dev/null 2>&1; }
 attach() { timeout 60 "$DFS_MOUNT" "$ROOT/m" --data "$ROOT/disk/data" --log-file "$ROOT/m.log" > /dev/null; }
 writes() { dd if=/dev/zero of="$ROOT/m/after" bs=1M count=50 conv=fsync 2> /dev/null; }
 well() { [ "$("$DFS" health "$ROOT/m")" = ok ]; }
