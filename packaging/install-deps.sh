@@ -26,6 +26,7 @@ case ${1:-} in
   --package) packages=("${to_build[@]}" build-essential debhelper) ;;
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs zstd clang-tidy flake8 mypy shellcheck)
+    packages+=(ccache libclang-dev llvm-dev) # for the dev preset, and for the plugin of tests/lint.sh
     packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish patchelf restic openssh-server openssh-client)
     if [ "$1" = --long ] || ! command -v busybox > /dev/null; then packages+=(busybox-static); fi # it replaces the package busybox
     packages+=(python3-kubernetes python3-yaml "${for_csi[@]}" python3-grpcio python3-protobuf)

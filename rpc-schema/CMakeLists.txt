@@ -12,4 +12,19 @@ target_link_libraries(dfs_schema PUBLIC PkgConfig::CAPNP_RPC)
 list(FILTER generated_headers EXCLUDE REGEX "(mirror|group_check).capnp.h$")
 target_precompile_headers(dfs_schema PRIVATE <algorithm> <cstring> <deque> <filesystem> <fstream> <functional> <map> <memory> <optional> <set>
                           <sstream> <string> <vector> <kj/async-io.h> <kj/debug.h> <capnp/message.h> <capnp/rpc.h> <capnp/rpc-twoparty.h>
-                          <capnp/serialize.h> <nlohmann/json.hpp> ${generated_headers})
+                          <capnp/serialize.h> <nlohmann/json.hpp> <list> <unordered_map> ${generated_headers})
+# Most sources include these, so an edit of one recompiles nearly everything in any case.
+target_include_directories(dfs_schema PRIVATE ${CMAKE_SOURCE_DIR})
+target_precompile_headers(dfs_schema PRIVATE <common/async/waiting.h> <common/base/env.h> <common/base/unit_set.h> <common/cluster/view.h>
+                          <common/net/wire.h>)
+
+if(DFS_TESTS) # the same headers, for dfs_unoptimised()
+  find_package(GTest REQUIRED)
+  file(CONFIGURE OUTPUT empty.cc CONTENT "")
+  add_library(dfs_unoptimised_headers STATIC EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/empty.cc)
+  target_include_directories(dfs_unoptimised_headers PRIVATE ${CMAKE_SOURCE_DIR})
+  target_link_libraries(dfs_unoptimised_headers PRIVATE dfs_schema GTest::gtest)
+  target_compile_options(dfs_unoptimised_headers PRIVATE -O0)
+  get_target_property(headers dfs_schema PRECOMPILE_HEADERS)
+  target_precompile_headers(dfs_unoptimised_headers PRIVATE ${headers} <gtest/gtest.h>)
+endif()

@@ -14,8 +14,7 @@ foreach(subject ${subjects})
   file(WRITE ${CMAKE_BINARY_DIR}/test-sources/dfs_sim_${subject}_test "${sources}")
   add_library(dfs_sim_${subject} OBJECT ${sources})
   target_link_libraries(dfs_sim_${subject} PUBLIC dfs_sim GTest::gtest GTest::gtest_main)
-  target_compile_options(dfs_sim_${subject} PRIVATE "SHELL:-mllvm -inline-threshold=0" "SHELL:-mllvm -inlinehint-threshold=0") # its time goes into the libraries
-  dfs_reuse_headers(dfs_sim_${subject})
+  dfs_unoptimised(dfs_sim_${subject}) # its time goes into the libraries
   add_executable(dfs_sim_${subject}_test EXCLUDE_FROM_ALL)
   target_link_libraries(dfs_sim_${subject}_test PRIVATE dfs_sim_${subject})
   target_link_libraries(dfs_sim_test PRIVATE dfs_sim_${subject})

@@ -1,5 +1,6 @@
 #include "nameserver/session/restricted_session.h"
 
+#include "common/base/cold_rule.h"
 #include "common/base/load_limit.h"
 #include "nameserver/session/commands/needs.h"
 

@@ -78,6 +78,10 @@ endif()
 # together: file-local names must be unique within a folder. -DCMAKE_UNITY_BUILD=OFF compiles each file alone, for tools that need that.
 option(CMAKE_UNITY_BUILD "Compile the sources of a folder together" ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+if(DFS_FAST_BUILD)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 8) # an edit recompiles little, and a clean build takes longer
+  add_compile_options(-O1 "SHELL:-mllvm -fast-isel")
+endif()
 
 # Such a unit takes up to 1.5 GiB to compile: no more at once than there are cores and memory for.
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
@@ -96,19 +100,20 @@ function(dfs_compile_alone source)
   set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "${ARGN}" SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
-# dfs_reuse_headers(TARGET): gives it the precompiled headers. Under sanitizers most code takes longer to optimise than its tests take to
-# run, so it gets -O0, and headers that the first test compiles for all.
-function(dfs_reuse_headers name)
-  if(NOT DFS_SANITIZE OR NOT DFS_TESTS OR name MATCHES "^dfs_(common|world|raft|(sim|meta|block)(_test)?)$")
-    target_precompile_headers(${name} REUSE_FROM dfs_schema)
-    return()
-  endif()
+# dfs_unoptimised(TARGET): for tests, and in their builds for other code that takes longer to optimise than to run. The headers must be
+# precompiled again for -O0; rpc-schema/CMakeLists.txt does that.
+function(dfs_unoptimised name)
   target_compile_options(${name} PRIVATE -O0)
-  if(name STREQUAL dfs_common_test)
-    get_target_property(headers dfs_schema PRECOMPILE_HEADERS)
-    target_precompile_headers(${name} PRIVATE ${headers} <gtest/gtest.h>)
+  target_precompile_headers(${name} REUSE_FROM dfs_unoptimised_headers)
+endfunction()
+
+# dfs_reuse_headers(TARGET): gives it the precompiled headers. With sanitizers or DFS_FAST_BUILD, only the targets in which tests spend
+# their time are optimised.
+function(dfs_reuse_headers name)
+  if(DFS_TESTS AND (DFS_SANITIZE OR DFS_FAST_BUILD) AND NOT name MATCHES "^dfs_(common|world|raft|(meta|block)(_test)?)$")
+    dfs_unoptimised(${name})
   else()
-    target_precompile_headers(${name} REUSE_FROM dfs_common_test)
+    target_precompile_headers(${name} REUSE_FROM dfs_schema)
   endif()
 endfunction()
 
@@ -156,7 +161,8 @@ endfunction()
 # test-sources/NAME lists its sources, for `tests/run.sh one`.
 file(REMOVE_RECURSE ${CMAKE_BINARY_DIR}/test-sources)
 function(dfs_test name)
-  file(WRITE ${CMAKE_BINARY_DIR}/test-sources/${name} "${ARGN}")
+  string(REPLACE /./ / paths "${ARGN}")
+  file(WRITE ${CMAKE_BINARY_DIR}/test-sources/${name} "${paths}")
   find_package(GTest REQUIRED)
   add_executable(${name} ${ARGN})
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
@@ -167,7 +173,5 @@ function(dfs_test name)
   if(NOT TARGET dfs_tests)
     add_custom_target(dfs_tests)
   endif()
-  if(NOT name STREQUAL dfs_sim_test)
-    add_dependencies(dfs_tests ${name})
-  endif()
+  add_dependencies(dfs_tests ${name})
 endfunction()
