@@ -1,11 +1,11 @@
 #!/bin/bash
 # clang-tidy, flake8, shellcheck and mypy on the files that have come since linters run here (older ones are left as they are).
 #
-#   tests/lint.sh BUILD-FOLDER    of a build that includes dfs-csi, for its generated headers
+#   tests/lint.sh [FILE...]    all of them, or those among these. Paths count from the top of the tree
 set -uo pipefail
 since=189463b
-build=$(realpath "${1:?usage: tests/lint.sh BUILD-FOLDER}")
 cd "$(dirname "$0")/.." || exit 1
+build=$PWD/build/lint
 if ! git cat-file -e "$since" 2> /dev/null; then
   echo "SKIPPED: this is no clone with its history: nothing tells which files are new"
   exit 77
@@ -16,28 +16,40 @@ mapfile -t new < <(
     git ls-tree -r --name-only "$since" | sed 's/^/old\t/'
     git log --reverse --format= --name-status --diff-filter=R -M "$since..HEAD"
     git diff --name-status --diff-filter=R -M HEAD
-    git ls-files | sed 's/^/now\t/'
+    git --literal-pathspecs ls-files --cached --others --exclude-standard -- "$@" | sed 's/^/now\t/'
   } | awk -F '\t' '$1 == "old" { old[$2] } $1 ~ /^R/ && $2 in old { old[$3] } $1 == "now" && !($2 in old) { print $2 }'
 )
 
+source_including() { # HEADER: its own source, or else any, perhaps by way of other headers
+  local users
+  [ ! -f "${1%.h}.cc" ] || { echo "${1%.h}.cc"; return; }
+  users=$(git grep --untracked -lF "#include \"$1\"") || return 0
+  grep -m 1 '\.cc$' <<< "$users" || source_including "$(head -n 1 <<< "$users")"
+}
+
 sources=() headers=() scripts=() python=() typed=()
 for file in "${new[@]}"; do
+  [ -f "$file" ] || continue
   case $file in
     *.cc) sources+=("$file") headers+=("$file") ;;
-    *.h) headers+=("$file") ;;
+    *.h)
+      headers+=("$file")
+      # A header is checked through a source that includes it, which may not be among the named files.
+      [ $# -eq 0 ] || mapfile -t -O ${#sources[@]} sources < <(source_including "$file")
+      ;;
     *.py)
       python+=("$file")
       case $file in tests/*) ;; *) typed+=("$file") ;; esac
       ;;
     *.sh) scripts+=("$file") ;;
-    *) [ ! -f "$file" ] || ! head -c 64 "$file" | grep -qa '^#!.*sh$' || scripts+=("$file") ;;
+    *) ! head -c 64 "$file" | grep -qa '^#!.*sh$' || scripts+=("$file") ;;
   esac
 done
 
 tidy() { # FILE...: as one source, for nearly all the time goes into the libraries' headers; in halves where their own names collide
   local others=("${@:2}") said
-  said=$(clang-tidy --quiet -p "$build" --header-filter=. "--line-filter=[${lines#,}]" \
-    --extra-arg=-I/usr/include/fuse3 --extra-arg=-Wno-everything --extra-arg=-Wreserved-identifier \
+  said=$(clang-tidy --quiet "--load=$plugin" -p "$build" --header-filter=. "--line-filter=[${lines#,}]" \
+    --extra-arg=-I/usr/include/fuse3 "--extra-arg=-isystem$llvm/include" --extra-arg=-Wno-everything --extra-arg=-Wreserved-identifier \
     "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
   if [ $# -gt 1 ] && [[ $said == *clang-diagnostic-error* ]]; then
     echo "slower, in halves: $(grep -m2 clang-diagnostic-error <<< "$said")"
@@ -56,6 +68,16 @@ by_component() { # stdin: sources. Those of a component on one line, its tests o
   } END { for (key in of) print length(of[key]) of[key] }' | sort -rn | cut -d' ' -f2-
 }
 
+prepare_tidy() { # A compile command for each file, the generated and precompiled headers, and the plugin
+  local source=tests/lint/tidy_scope.cc
+  cmake -S . -B "$build" -G Ninja -DDFS_CSI=ON -DCMAKE_UNITY_BUILD=OFF > /dev/null || return
+  ninja -C "$build" generated/tools/csi/csi.pb.h \
+    {rpc-schema/CMakeFiles/dfs_{schema,unoptimised_headers},tests/CMakeFiles/dfs_posix_tests}.dir/cmake_pch.hxx.pch > "$build.log" 2>&1 || { tail -n 20 "$build.log"; return 1; }
+  llvm=$(dirname "$(realpath "$(command -v clang-tidy)")")/..
+  plugin=$build/tidy_scope-$(cat "$source" <(clang-tidy --version) | cksum | cut -d ' ' -f 1).so
+  [ -e "$plugin" ] || "$llvm/bin/clang++" -std=c++17 -shared -fPIC -isystem "$llvm/include" "$source" -o "$plugin"
+}
+
 bad=0
 if [ ${#scripts[@]} -gt 0 ]; then shellcheck -S warning -x -P SCRIPTDIR:tests/cluster "${scripts[@]}" || bad=1; fi
 if [ ${#python[@]} -gt 0 ]; then flake8 --max-line-length 140 "${python[@]}" || bad=1; fi
@@ -63,13 +85,10 @@ if [ ${#typed[@]} -gt 0 ]; then mypy --ignore-missing-imports "${typed[@]}" || b
 if [ ${#sources[@]} -gt 0 ]; then
   # What it finds in a new header counts, in an older one not.
   lines=$(printf ',{"name":"%s"}' "${headers[@]}")
-  # clang-tidy needs a compile command for each file.
-  cmake -S . -B "$build/lint" -G Ninja -DDFS_CSI=ON -DCMAKE_UNITY_BUILD=OFF -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON > /dev/null || exit 1
-  cp -r "$build/generated" "$build/lint/"
-  build=$build/lint
+  prepare_tidy || exit 1
   export -f tidy
-  export build lines
-  printf '%s\n' "${sources[@]}" | by_component | xargs -L 1 -P "$(nproc)" bash -c 'tidy "$@"' tidy || bad=1
+  export build lines llvm plugin
+  printf '%s\n' "${sources[@]}" | sort -u | by_component | xargs -L 1 -P "$(nproc)" bash -c 'tidy "$@"' tidy || bad=1
 fi
 echo "${#new[@]} new files looked at"
 exit $bad

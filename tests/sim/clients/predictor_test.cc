@@ -15,7 +15,7 @@ using schema::Kind;
 
 constexpr uint32_t kBlock = 4096;
 
-std::string textOf(schema::Attr::Reader a) {
+std::string attributesText(schema::Attr::Reader a) {
   // All that a program is told.
   auto time = [](schema::Time::Reader t) { return kj::str(t.getSec(), ".", t.getNsec()); };
   return kj::str("ino ", a.getIno(), " kind ", static_cast<int>(a.getKind()), " mode ", a.getMode(), " owner ", a.getUid(), ":",
@@ -83,7 +83,7 @@ struct Both {
     auto attr = queries.getattr(ino);
     if (!attr.ok()) return nameOf(attr.err()).cStr();
     toWire(*attr, message.initRoot<schema::Attr>());
-    return textOf(message.getRoot<schema::Attr>());
+    return attributesText(message.getRoot<schema::Attr>());
   }
   void learn(InodeId ino) {
     // As the answers to questions tell it: attributes, and the names of a directory.
@@ -244,10 +244,10 @@ struct Both {
       ++foreseen;
       ASSERT_EQ(err, Errno::OK) << about.cStr();
       auto told = answer->message->getRoot<schema::Session::ApplyResults>().asReader();
-      ASSERT_EQ(textOf(told.getAttr()), truth(InodeId(told.getAttr().getIno()))) << about.cStr();
-      if (told.hasParent()) ASSERT_EQ(textOf(told.getParent()), truth(InodeId(told.getParent().getIno()))) << about.cStr();
+      ASSERT_EQ(attributesText(told.getAttr()), truth(InodeId(told.getAttr().getIno()))) << about.cStr();
+      if (told.hasParent()) ASSERT_EQ(attributesText(told.getParent()), truth(InodeId(told.getParent().getIno()))) << about.cStr();
       if (auto* source = answer->source.get())
-        ASSERT_EQ(textOf(*source), truth(InodeId(source->getIno()))) << about.cStr();
+        ASSERT_EQ(attributesText(*source), truth(InodeId(source->getIno()))) << about.cStr();
       moves += answer->source.get() != nullptr;
       inheritances += what.isCreate() && told.getAttr().getXattrs();
       if (answer->changes) {
