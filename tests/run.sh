@@ -1,12 +1,14 @@
 #!/bin/bash
 # Builds DFS and tests it: sudo ./tests/run.sh
 #
-#   tests/run.sh                 checks of the sources, unit tests under ASan+UBSan, the simulator, real clusters
-#   tests/run.sh quick           before each commit: sources, unit tests and a few seeds; needs no root and installs nothing
+#   tests/run.sh                 what CI runs: linters, unit tests under ASan+UBSan, the simulator, the core scripts on real clusters
+#   tests/run.sh changed [BASE]  what the edits since commit BASE can affect, in a fast build; by default those not yet committed
+#   tests/run.sh full            the first form, with more seeds, the cluster scripts of tier full, and the other profiles
+#   tests/run.sh quick           sources, unit tests and a few seeds; needs no root and installs nothing
 #   tests/run.sh unit            the unit tests alone
 #   tests/run.sh one NAME [P]    one cluster script (under profile P), coherence check, Suite.Test, test program, seed-N or fuzz-TARGET
 #   tests/run.sh release         all of the below, broken rules and Debian 13; resumes where it was stopped, or with --restart starts over
-#   tests/run.sh workloads       what the first form leaves out: compilers, databases, fio, archivers, mirrors under faults
+#   tests/run.sh workloads       what full leaves out: compilers, databases, fio, archivers, mirrors under faults
 #   tests/run.sh cluster [N]     real processes and mounts only, workloads included (those whose name contains N)
 #   tests/run.sh secure [N]      the same, only under the default profile: a secure group of three name servers
 #   tests/run.sh single [N]      those that tiers.txt lists for an open cluster with one name server
@@ -18,17 +20,19 @@
 #   tests/run.sh long [N]        what takes too long for each run: tests/cluster/long
 #   tests/run.sh fuzz [S]        the parsers of outside input under libFuzzer, all at once for S seconds (600)
 #
-# SEEDS=N: how many seeds of each kind the simulator runs (40). docs/testing.md has the details.
+# SEEDS=N: how many seeds of each kind the simulator runs (20; full: 40). docs/testing.md has the details.
 # Ends with "N passed, N failed, N skipped"; non-zero if any failed.
 set -uo pipefail
 export LC_ALL=C.UTF-8
 
 what=${1:-all}
 cd "$(dirname "$0")/.." || exit 1
+. tests/runner/changed.sh
 . tests/runner/checks.sh
 . tests/runner/cluster.sh
 . tests/runner/one.sh
 . tests/runner/record.sh
+. tests/runner/simulator.sh
 
 build() { # PRESET TARGET...
   local preset=$1 log=build/$1.log options=()
@@ -43,39 +47,22 @@ build() { # PRESET TARGET...
   ! grep -A3 'warning:' "$log" # the release build is the quickstart's too, so it has no -Werror
 }
 
-built() { prerequisite "build $1" build "$@"; }
+built() { part="build $1" prerequisite "build $1" build "$@"; }
 
-unit_tests() { # PRESET: every test program of that build but the simulator's long run
-  find "build/$1" -name '*_test' -type f -perm -u+x ! -name dfs_sim_test | sort | while read -r program; do
-    [ -e "build/$1/test-sources/${program##*/}" ] || continue # left by an earlier build
-    printf '%s %s\ttimeout 600 %s --gtest_brief=1\n' "$1" "$(basename "$program")" "$program"
-  done > "build/$1.tests"
-  side_by_side < "build/$1.tests"
+program_path() { find "build/$1" -type f -name "$2" -perm -u+x; } # PRESET TARGET
+
+unit_programs() { # PRESET: the names of all test programs but the simulator's
+  find "build/$1/test-sources" -type f ! -name 'dfs_sim_*' -printf '%f\n' | sort
 }
 
-simulator() { # PRESET SEEDS: the histories by name, and seeds from 1 of each kind, in pieces
-  # Large pages that are never given back make it a sixth faster: it fills and drops much memory.
-  local memory=thp:always,dirty_decay_ms:-1,oversize_threshold:0
-  local pieces piece kind seeds first each=$(($2 < 75 ? $2 : 75))
-  local program="MALLOC_CONF=$memory timeout 2400 build/$1/tests/dfs_sim_test --gtest_brief=1"
-  local left_out='Simulator.*UnderFaults'
-  [ "$1" != asan ] || left_out='Simulator.*' # whole seeds by name: the release build runs them ten times as fast
-  pieces=16 # each must end within its time limit on a slow machine, perhaps at idle priority
-  {
-    for ((piece = 0; piece < pieces; ++piece)); do
-      printf '%s simulator, histories %s\tGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s %s --gtest_filter=-%s\n' \
-        "$1" $((piece + 1)) "$pieces" "$piece" "$program" "$left_out"
-    done
-    for kind in Promises Group Pages Replays Cold{Data,Group,Pages,Replays,Steps}; do
-      seeds=$2
-      [[ $kind != Cold* ]] || seeds=$((($2 + 3) / 4))
-      for ((first = 1; first <= seeds; first += each)); do
-        printf '%s simulator, %s seeds from %s\tDFS_SIM_FIRST=%s DFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.%s*\n' \
-          "$1" "${kind,}" "$first" "$first" $((first + each > seeds ? seeds - first + 1 : each)) "$program" "$kind"
-      done
-    done
-  } > "build/$1.tests"
-  side_by_side < "build/$1.tests"
+unit_jobs() { # PRESET PROGRAM...: lines for side_by_side
+  local name
+  for name in "${@:2}"; do printf '%s %s\ttimeout 600 %s --gtest_brief=1\n' "$1" "$name" "$(program_path "$1" "$name")"; done
+}
+
+unit_tests() { # PRESET
+  # shellcheck disable=SC2046
+  unit_jobs "$1" $(unit_programs "$1") | part='unit tests' side_by_side
 }
 
 fuzzer=build/fuzz/tests/fuzz/dfs_fuzz
@@ -93,16 +80,17 @@ fuzz_targets() { # SECONDS
   for name in $("$fuzzer"); do
     printf 'fuzz %s\tfuzz_target %s %s\n' "$name" "$name" "$1"
   done > build/fuzz.tests
-  side_by_side 64 < build/fuzz.tests
+  part=fuzzers side_by_side 64 < build/fuzz.tests
 }
 
 # What the clusters of the tests are made of, and what is run on them.
 cluster_parts=(dfs_programs dfs-csi man dfs_posix_tests dfs_posix_differential)
 
 static_checks() { # NAME...: these need no build
-  local name
+  local name part='sources and tooling'
   for name; do
     case $name in
+      affected) check affected python3 tests/runner/affected.py --check ;;
       sources | docs | releases) check "$name" python3 "tests/check-$name.py" ;;
       table) check table check_table ;;
       rules) check rules tests/sim/broken_rules.sh --check ;;
@@ -115,18 +103,18 @@ run_unit() { built asan dfs_tests && unit_tests asan; }
 
 run_quick() {
   run_unit
-  built release dfs_sim_test && simulator release "${SEEDS:-30}"
+  run_histories_and_seeds release "${SEEDS:-30}"
 }
 
 run_simulator() {
-  built asan dfs_sim_test && simulator asan 4
-  built release dfs_sim_test && simulator release "${SEEDS:-1000}"
+  run_histories_and_seeds asan 4
+  run_histories_and_seeds release "${SEEDS:-1000}"
 }
 
 run_threads() {
   built tsan dfs_common_test || return
   # Without address randomisation: newer kernels use more of it than clang 14's runtime allows.
-  check "tsan dfs_common_test" timeout 600 setarch -R build/tsan/common/dfs_common_test --gtest_brief=1 --gtest_repeat=10 \
+  part='unit tests' check "tsan dfs_common_test" timeout 600 setarch -R build/tsan/common/dfs_common_test --gtest_brief=1 --gtest_repeat=10 \
     '--gtest_filter=*BulkTransfers.*:WorkerPool*'
 }
 
@@ -147,19 +135,23 @@ clusters_beside() { # FUNCTION TIERS PROFILES. Real clusters mostly wait
   beside "$1" cluster_tests "${@:2}" || check "the simulator and the linters came to their end" false
 }
 
+linters() { part=linters check "linters on new files" tests/lint.sh "$@"; } # [FILE...]
+man_pages() { part='sources and tooling' check "man pages" python3 tests/check-man.py "$1"; } # BUILD
+
 compute_for_ci() {
-  check "linters on new files" tests/lint.sh build/release &
-  prerequisite "build simulator" build release dfs_sim_test && simulator release "${SEEDS:-40}"
+  linters &
+  run_histories_and_seeds release "$SEEDS"
+  run_cold_histories_under_asan
   wait
 }
 
 compute_for_release() {
   local rule
-  check "linters on new files" tests/lint.sh build/release
+  linters
   run_simulator
   for rule in $(tests/sim/broken_rules.sh --list); do
     printf 'broken rule %s\ttests/sim/broken_rules.sh %s\n' "$rule" "$rule"
-  done | side_by_side
+  done | part='broken rules' side_by_side
   true # failures are recorded
 }
 
@@ -168,11 +160,14 @@ quick_checks() { # some use real timers, so they do not run at idle priority
   run_unit
 }
 
-run_ci() {
+run_tiers() { # TIERS PROFILES
   beside build_programs quick_checks || return
-  check "man pages" python3 tests/check-man.py build/release
-  clusters_beside compute_for_ci ci usual
+  man_pages build/release
+  clusters_beside compute_for_ci "$@"
 }
+
+run_ci() { SEEDS=${SEEDS:-20} COHERENCE_ROUNDS=${COHERENCE_ROUNDS:-300} run_tiers ci first; }
+run_full() { SEEDS=${SEEDS:-40} run_tiers ci,full usual; }
 
 run_release() { # [--restart]
   local sources docs
@@ -181,11 +176,11 @@ run_release() { # [--restart]
   build_programs && built asan dfs_tests || return
   unit_tests asan
   static_checks runner rebuild version
-  check "man pages" python3 tests/check-man.py build/release
+  man_pages build/release
   # What CI never runs is the likeliest to fail, and a fix starts the run over: it comes first.
-  check "Debian 13" tests/on-debian.sh trixie short
+  part='Debian 13' check "Debian 13" tests/on-debian.sh trixie short
   cluster_tests long every
-  COHERENCE_ROUNDS=1000 clusters_beside compute_for_release ci,workloads every
+  COHERENCE_ROUNDS=1000 clusters_beside compute_for_release ci,full,workloads every
   run_threads
   fuzz_targets 600
   prerequisite "no file has changed during the run" test "$(fingerprint ! -name '*.md')" = "$sources" || rm "$passed_before"
@@ -199,10 +194,15 @@ usage() { # [MESSAGE]
 
 case $what in
   all) action=(run_ci) ;;
-  quick | unit | simulator | threads) action=("run_$what") ;;
-  cluster) action=(run_clusters "ci,workloads" usual "${2:-}") ;;
+  changed)
+    [ $# -le 2 ] || usage
+    git rev-parse --quiet --verify "${2:-HEAD}^{commit}" > /dev/null || usage "${2:-HEAD} is no commit of this clone"
+    action=(run_changed "${2:-}")
+    ;;
+  full | quick | unit | simulator | threads) action=("run_$what") ;;
+  cluster) action=(run_clusters "ci,full,workloads" usual "${2:-}") ;;
   workloads | long) action=(run_clusters "$what" usual "${2:-}") ;;
-  secure | single | sync | watched | container) action=(run_clusters "ci,workloads" "${what/secure/default}" "${2:-}") ;;
+  secure | single | sync | watched | container) action=(run_clusters "ci,full,workloads" "${what/secure/default}" "${2:-}") ;;
   fuzz)
     [[ ${2:-600} =~ ^[1-9][0-9]*$ ]] || usage "fuzz takes a number of seconds"
     action=(fuzz_targets "${2:-600}")
@@ -227,8 +227,8 @@ esac
 main() {
   local wanted=--tests
   [[ $what != release && ${action[1]:-} != long?(/*) ]] || wanted=--long
-  if [ "$(id -u)" -eq 0 ] && [ "$what" != quick ]; then check "packages" packaging/install-deps.sh $wanted; fi
-  [ "$what" = one ] || static_checks sources docs releases table rules
+  if [ "$(id -u)" -eq 0 ] && [ "$what" != quick ]; then part=packages check "packages" packaging/install-deps.sh $wanted; fi
+  [ "$what" = one ] || static_checks sources docs releases table affected rules
   "${action[@]}"
 }
 run_and_report main

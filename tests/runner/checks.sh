@@ -3,17 +3,19 @@
 # skipped, in lines that begin with "SKIPPED: " or in GoogleTest's summary.
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
-touch "$results"/{all,seconds}
+touch "$results"/{all,times} # a row of times: part, start and end in seconds since 1970, CPU seconds, name
+part=other # the part of the run whose time a check counts for
 passed_before= # if set, a file that lists complete passes: these checks are not repeated
 
 check() { # NAME COMMAND...: its output comes when it ends. Fails if the command does
-  local name=$1 log=$results/${1//\//_}.log start=$SECONDS word skips=
+  local name=$1 log=$results/${1//\//_}.log start=$EPOCHREALTIME word skips= times
   if [ -n "$passed_before" ] && grep -qxF -- "$name" "$passed_before"; then
     echo "passed $name" >> "$results/all"
     echo "--- passed earlier: $name"
     return
   fi
-  "${@:2}" > "$log" 2>&1 < /dev/null
+  # In a subshell, or the time of other checks that end meanwhile would count too.
+  times=$(TIMEFORMAT='%R %U %S'; { time "${@:2}" > "$log" 2>&1 < /dev/null; } 2>&1)
   case $? in
     0) word=passed skips=$(skipped_parts "$name" < "$log") ;;
     77) word=skipped name="$name: $(sed -n 's/^SKIPPED: //p' "$log" | tail -n 1)" ;;
@@ -23,10 +25,12 @@ check() { # NAME COMMAND...: its output comes when it ends. Fails if the command
     flock 9
     printf '%s\n' "$word $name" ${skips:+"$skips"} >&9
     [ -z "$passed_before" ] || [ "$word$skips" != passed ] || echo "$name" >> "$passed_before"
-    echo "$((SECONDS - start)) $1" >> "$results/seconds"
     printf '\n=== %s\n' "$1"
     cat "$log"
-    printf -- '--- %s: %s (%s s)\n' "$word" "$1" $((SECONDS - start))
+    printf -- '--- %s: %s ' "$word" "$1"
+    part=$part name=$1 awk -v start="$start" -v file="$results/times" 'END {
+      printf "%s\t%.1f\t%.1f\t%.1f\t%s\n", ENVIRON["part"], start, start + $1, $2 + $3, ENVIRON["name"] >> file
+      printf "(%.0f s, %.0f s of CPU)\n", $1, $2 + $3 }' <<< "$times"
   } 9>> "$results/all"
   [ $word != FAILED ]
 }
@@ -80,20 +84,33 @@ interrupted() { # PID
   exit 130
 }
 
+report_times() { # A part's wall time is that in which any of its checks ran. Parts overlap, and some get only the CPU that others leave
+  if [ "$(wc -l < "$results/times")" -gt 20 ]; then
+    printf '\n%-50s %8s %8s\n' '=== the slowest checks' 'wall s' 'CPU s'
+    awk -F '\t' '{ printf "%f\t%-50s %8.0f %8.0f\n", $3 - $2, $5, $3 - $2, $4 }' "$results/times" | sort -rn | sed -n '1,20s/^[^\t]*\t//p'
+  fi
+  printf '\n%-50s %8s %8s\n' '=== parts' 'wall s' 'CPU s'
+  sort -t $'\t' -k 2,2n "$results/times" | awk -F '\t' -v seconds=$SECONDS '
+    !($1 in cpu) { parts[++count] = $1 }
+    $3 > end[$1] { wall[$1] += $3 - ($2 > end[$1] ? $2 : end[$1]); end[$1] = $3 }
+    { cpu[$1] += $4; total += $4 }
+    END {
+      for (i = 1; i <= count; ++i) printf "%-50s %8.0f %8.0f\n", parts[i], wall[parts[i]], cpu[parts[i]]
+      printf "%-50s %8.0f %8.0f\n", "the whole run", seconds, total
+    }'
+}
+
 run_and_report() { # COMMAND...: which runs checks. Fails if any did
   local name failed
   { trap '' INT; "$@"; true; } & # in the background, or the shell would handle signals only afterwards
   trap 'interrupted $!' INT TERM HUP
   wait $! || check "the run came to its end" false
-  if [ "$(wc -l < "$results/seconds")" -gt 20 ]; then
-    printf '\n=== the slowest, of %s s in all\n' $SECONDS
-    sort -rn "$results/seconds" | sed -n '1,20s/ / s  /p'
-  fi
   sed -n 's/^FAILED //p' "$results/all" | while read -r name; do # again, for those who see only the end of the output
     printf '\n=== failed: %s\n' "$name"
     grep -m 1 -B 15 '^--- failed with' "$results/${name//\//_}.log" # a cluster test's own words, before its daemons' logs
     tail -n 60 "$results/${name//\//_}.log"
   done
+  report_times
   echo
   sed -n 's/^skipped/&:/p' "$results/all"
   sed -n 's/^FAILED/failed:/p' "$results/all"

@@ -2,26 +2,25 @@
 # `tests/run.sh one NAME`: finds the test of that name, and builds only what it needs. PRESET chooses another build.
 
 one_script() { # SCRIPT PROFILE [ARGUMENT]
-  local preset=${PRESET:-release} parts
-  if [ -z "${DFS_BUILD:-}" ]; then
-    mapfile -t parts < <(grep -ow 'dfs-csi\|dfs_posix_[a-z]*\|man' "tests/cluster/$1.sh" | sort -u)
-    [[ $1 != long/* ]] || parts=(dfs-csi man)
-    built "$preset" dfs_programs "${parts[@]}" || return
-  fi
-  cluster_job "$@" | DFS_BUILD=$(realpath "${DFS_BUILD:-build/$preset}") side_by_side
+  local preset=${PRESET:-release}
+  # shellcheck disable=SC2046
+  [ -n "${DFS_BUILD:-}" ] || built "$preset" $(targets_of_scripts "$1") || return
+  cluster_job "$@" | part='cluster scripts' DFS_BUILD=$(realpath "${DFS_BUILD:-build/$preset}") side_by_side
 }
 
 one_program() { # TARGET [FILTER]
   local preset=${PRESET:-asan}
-  [ "$1" != dfs_sim_test ] || preset=${PRESET:-release}
+  [[ $1 != dfs_sim_* ]] || preset=${PRESET:-release}
   built "$preset" "$1" || return
-  check "$1${2:+ $2}" "$(find "build/$preset" -type f -name "$1" -perm -u+x)" "--gtest_filter=${2:-*}"
+  part=tests check "$1${2:+ $2}" "$(program_path "$preset" "$1")" "--gtest_filter=${2:-*}"
 }
 
 one_gtest() { # FILTER PROFILE SOURCE...
-  local source target targets preset=${PRESET:-asan} others=()
+  local source script target targets preset=${PRESET:-asan} others=()
   for source in "${@:3}"; do [[ $source == tests/posix/* ]] || others+=(-e "/$source"); done
-  [[ " ${*:3}" != *" tests/posix/"* ]] || POSIX_FILTER=$1 one_script 80-posix "$2"
+  if [[ " ${*:3}" == *" tests/posix/"* ]]; then
+    for script in 80-posix{-on-a-local-disk,,-other-callers}; do POSIX_FILTER=$1 one_script "$script" "$2"; done
+  fi
   [ ${#others[@]} -gt 0 ] || return 0
   prerequisite "configure $preset" cmake --preset "$preset" --log-level=WARNING || return
   targets=$(grep -rlF "${others[@]}" "build/$preset/test-sources") || check "a test program is built from ${*:3}" false
@@ -29,9 +28,8 @@ one_gtest() { # FILTER PROFILE SOURCE...
 }
 
 one_seed() { DFS_SIM_SEED=$1 one_program dfs_sim_test 'Simulator.*UnderFaults'; }
-one_fuzzer() { built fuzz && check "fuzz $1" fuzz_target "$1" 60; }
-one_lint() { built release dfs-csi dfs_programs && check lint tests/lint.sh build/release; }
-one_man() { built release dfs-csi dfs_programs man && check man python3 tests/check-man.py build/release; }
+one_fuzzer() { built fuzz && part=fuzzers check "fuzz $1" fuzz_target "$1" 60; }
+one_man() { built release dfs-csi dfs_programs man && man_pages build/release; }
 
 gtest_sources() { # SUITE.TEST, with * and ?
   local pattern=${1//\*/\\w*}
@@ -58,8 +56,9 @@ find_one() { # NAME PROFILE: sets `action`, or fails
   name=${name%.sh}
   [[ $name =~ ^[[:alnum:]_./*?-]+$ ]] || return
   case $name in
-    sources | docs | releases | table | rules | runner | rebuild | version) action=(static_checks "$name"); return ;;
-    lint | man) action=("one_$name"); return ;;
+    sources | docs | releases | table | affected | rules | runner | rebuild | version) action=(static_checks "$name"); return ;;
+    lint) action=(linters); return ;;
+    man) action=(one_man); return ;;
     dfs_*_test) action=(one_program "$name"); return ;;
     fuzz-*) action=(one_fuzzer "${name#fuzz-}"); return ;;
   esac

@@ -22,7 +22,7 @@ open_record() { # [--restart]
   local script scripts affected linters='linters on new files'
   local simulator=(-path './tests/sim/*' ! -path './tests/sim/world/*' ! -name '*.md') # all unit tests use the world
   local shared=(! -name '*.md' ! \( "${simulator[@]}" \))
-  scripts=$(cluster_jobs ci,workloads,long every | awk '{ print $1 }' | sort -u)
+  scripts=$(cluster_jobs ci,full,workloads,long every | awk '{ print $1 }' | sort -u)
   for script in $scripts; do shared+=(! -path "./tests/cluster/$script.sh"); done
   passed_before=build/passed/$(fingerprint "${shared[@]}")
   mkdir -p build/passed

@@ -1,5 +1,5 @@
 #!/bin/bash
-# tests/run.sh selects by the table, counts skips, finds single tests and resumes a release. It runs here in a tree of stubs, which
+# tests/run.sh selects by its tables, counts skips and times, finds single tests and resumes a release. It runs here in a tree of stubs, which
 # record their calls.
 set -euo pipefail
 unset DFS_BUILD DFS_PROFILE PRESET
@@ -9,6 +9,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$work/tree/tests"
 cd "$work/tree"
 cp -r "$tests"/{run.sh,runner} tests
+python=$(PATH=/usr/bin:$PATH command -v python3)
 export PATH=$work/bin:$PATH SEEDS=1 work
 
 fail() { cat "$work/out"; echo "FAILED in line ${BASH_LINENO[-2]}: $*"; exit 1; }
@@ -29,7 +30,8 @@ stub "$work/bin/id" 'echo 0'
 stub "$work/bin/unshare" 'exec "${@:2}"'
 stub "$work/bin/cmake" '[ ! -e "$work/broken" ]'
 for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,runner/{runner,rebuild,version}_test}.sh \
-  tests/cluster/{10-both,heavy,new}.sh build/{asan,release}/tests/dfs_sim_test build/asan/dfs_a_test build/tsan/common/dfs_common_test; do
+  tests/cluster/{10-both,heavy,new,rare}.sh build/{asan,release}/tests/dfs_sim_{,cold_}test build/asan/dfs_a_test \
+  build/tsan/common/dfs_common_test; do
   stub "$path"
 done
 stub tests/cluster/http/guide.sh '# runs README.md'
@@ -49,22 +51,36 @@ touch tests/cluster/{lib.sh,coherence.py} README.md
 mkdir build/asan/test-sources
 echo "$PWD/a_test.cc" > build/asan/test-sources/dfs_a_test
 echo 'TEST_F(Suite, Claim) {' > a_test.cc
-printf '%s\n' '10-both ci default,single sync' 'heavy workloads default -' 'long/* long default -' '* ci default -' > tests/cluster/tiers.txt
+printf '%s\n' '10-both ci - default,single sync' 'heavy workloads - default -' 'rare full 90 default -' 'long/* long - default -' \
+  '* ci - default -' > tests/cluster/tiers.txt
 
 echo "tiers, profiles and skips"
 run 0
-called '10-both.sh default' '10-both.sh single' 'new.sh default'
-not_called '10-both.sh sync' heavy slow
+called '10-both.sh default' 'new.sh default' lint 'dfs_sim_test .*Simulator.ColdSteps' 'dfs_sim_cold_test .*StripeHistories'
+not_called '10-both.sh single' '10-both.sh sync' rare heavy slow
 [ "$(grep -om1 '^dfs_a_test\|^unshare' "$work/calls")" = dfs_a_test ] || fail "the unit tests do not come first"
-said '^[0-9]* s  '
 said ' 0 failed, 4 skipped$'
 said '^skipped: absent: no fio'
+run 0 full
+called '10-both.sh default' '10-both.sh single' new rare lint dfs_a_test dfs_sim_test
+not_called '10-both.sh sync' heavy slow
+[[ $(. tests/runner/cluster.sh; cluster_jobs ci,full usual) == rare* ]] || fail "the longest script does not start first"
 run 0 sync
 called '10-both.sh sync'
 not_called new '10-both.sh default'
 run 1 cluster nothing
 run 0 quick
 not_called install-deps unshare
+
+echo "the times of parts"
+stub tests/cluster/timed-busy.sh 'until read -r -a stat < /proc/$$/stat && ((stat[13] + stat[14] >= 100)); do :; done' # a second of CPU
+stub tests/cluster/timed-idle.sh 'sleep 2'
+run 0 cluster timed
+said '^--- passed: timed-busy ([0-9]* s, 1 s of CPU)'
+said '^--- passed: timed-idle ([0-9]* s, 0 s of CPU)'
+awk '/^cluster scripts / { wall = $3; cpu = $4 } /^the whole run / { whole = $4 } END { exit !(2 <= wall && wall <= whole + 1 && cpu == 1) }' \
+  "$work/out" || fail "the sums are wrong"
+rm tests/cluster/timed-*.sh
 
 echo "one test"
 run 0 one both watched
@@ -132,11 +148,89 @@ called 10-both
 echo "a script that runs alone"
 for name in 79-before 80-posix 81-after; do
   stub "tests/cluster/$name.sh" 'mkdir "$work/busy" && sleep 1 && rmdir "$work/busy"'
-  sed -i "1i $name ci - watched" tests/cluster/tiers.txt
+  sed -i "1i $name ci - - watched" tests/cluster/tiers.txt
 done
 run 0 watched
 called 79-before 80-posix 81-after
 
+echo "changed"
+stub "$work/bin/python3" "[[ \$1 != */affected.py ]] || exec $python \"\$@\""
+mkdir -p one two tests/sim/{cold,seeds} tests/cluster/lib build/dev/test-sources
+for name in one two; do
+  touch $name/{code.cc,code_test.cc}
+  echo "$PWD/$name/code_test.cc" > build/dev/test-sources/dfs_${name}_test
+  stub build/dev/$name/dfs_${name}_test
+done
+for name in cold seeds; do
+  touch tests/sim/$name/some_test.cc
+  stub build/dev/tests/dfs_sim_${name}_test
+done
+stub tests/cluster/rare.sh '# . lib/outer.sh'
+echo '# inner.py' > tests/cluster/lib/outer.sh
+touch tests/cluster/lib/inner.py
+printf '%s\n' 'one | two | cold | Cold[DS]* | new' 'two | | | |' 'tests/sim tests/sim/world | | * | |' '* | * | * | * | ci version' \
+  > tests/runner/affected.txt
+echo /build > .gitignore
+export GIT_CONFIG_GLOBAL=/dev/null
+commit() { git add -A && git -c user.name=test -c user.email=test@example.org commit -qm test; }
+edited() { # PATH: and nothing else
+  git checkout -q . && git clean -qf
+  echo >> "$1"
+  run 0 changed
+}
+git init -q -b main && commit
+edited one/code.cc
+called dfs_one_test dfs_two_test 'dfs_sim_cold_test .*=-Simulator' 'dfs_sim_cold_test .*ColdSteps' 'dfs_sim_seeds_test .*ColdData' new.sh \
+  'lint.sh one/code.cc$' 'cmake --build --preset dev .*dfs_programs'
+not_called 10-both 'dfs_sim_seeds_test .*Promises' version_test 'cmake .*release'
+edited two/new_file.cc
+called dfs_two_test 'lint.sh two/new_file.cc$'
+not_called dfs_one_test dfs_sim unshare
+edited one/code_test.cc
+called dfs_one_test
+not_called dfs_two_test dfs_sim unshare
+edited tests/sim/cold/some_test.cc
+called dfs_sim_cold_test
+not_called dfs_sim_seeds_test dfs_one_test
+edited tests/cluster/lib/inner.py
+called rare.sh
+not_called new.sh dfs_
+edited README.md
+called guide.sh 'python3 tests/check-docs.py'
+not_called http.sh dfs_ lint
+edited unknown.txt
+called dfs_one_test dfs_two_test 'dfs_sim_seeds_test .*Promises' '10-both.sh default' new.sh version_test
+not_called rare
+edited two/code.cc && commit
+echo >> tests/cluster/heavy.sh && commit
+run 0 changed
+called heavy.sh
+not_called dfs_two_test
+run 0 changed HEAD~2
+called heavy.sh dfs_two_test
+run 2 changed no-such-commit
+touch "$work/broken"
+run 1 changed
+not_called heavy.sh
+rm "$work/broken"
+
+echo "a source folder without a row"
+run 0 one affected
+mkdir one/inner
+touch one/inner/code.h
+run 1 one affected
+said 'one/inner has no row'
+rm -r one/inner
+sed -i 's/| new$/| gone/' tests/runner/affected.txt
+run 1 one affected
+said 'names gone'
+
+echo "a subject without a script in CI"
+sed -i '1i http/* full - default -' tests/cluster/tiers.txt
+run 1 one table
+sed -i 1d tests/cluster/tiers.txt
+
 echo "a row without a script"
+run 0 one table
 rm tests/cluster/heavy.sh
 run 1 one table
