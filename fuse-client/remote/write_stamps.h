@@ -34,7 +34,7 @@ struct Written {
 using SyncStamps = std::map<ChainId, std::vector<BlockStamp>>;
 
 bool covered(const WriteStamp& write, const SyncStamps& sync);
-// Y3: a member that answered the sync has the `since` that it had at the write, and has served since
-// the write's epoch or longer.
+// Y3: a member that answered the sync has every write since the write's epoch, because it has served
+// since then or was resynced from a member that has.
 
 }  // namespace dfs
