@@ -1,10 +1,9 @@
 #!/bin/bash
-# Everyday commands on a new mount give the right results, and cost few RPCs: not one for each directory, file or link. Only counts are
-# checked, never times. All commands run, so that one failure does not hide another.
+# Everyday commands give the right results on a new mount, which prefetches for them. tests/sim/costs/command_costs_test.cc counts their RPCs.
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../lib.sh"
 up --closed --nameservers 3 --stores 2 --mounts 0 --replicas 2
-M=$ROOT/mount OBSERVER=$ROOT/observer exceeded=()
+M=$ROOT/mount OBSERVER=$ROOT/observer
 mkdir "$M" "$OBSERVER" "$ROOT/model"
 
 helper() { python3 -S "$here/files/everyday_work.py" "$@"; }
@@ -12,18 +11,10 @@ mount_at() { # DIRECTORY [OPTION...]
   "$DFS_MOUNT" "$@" --config /dev/null --nameserver "$(name_servers address | paste -sd ,)" --log-file "$ROOT/c/log/${1##*/}.log"
 }
 new_mount() { "$DFS" umount "$M" && mount_at "$M"; }
-counter() { getfattr --absolute-names --only-values -n user.dfs.stats "$M" | jq -e ".client | $1"; }
-at_most() { # LIMIT COUNTER WORDS COMMAND...: its output goes to $ROOT/out
-  local before spent
-  before=$(counter "$2")
-  "${@:4}" > "$ROOT/out"
-  spent=$(($(counter "$2") - before))
-  say "$3: $2 = $spent, at most $1"
-  [ "$spent" -le "$1" ] || exceeded+=("$3;")
-}
+bytes_fetched() { getfattr --absolute-names --only-values -n user.dfs.stats "$M" | jq -e .client.stores.bytesRead; }
+run() { say "$1"; "${@:2}" > "$ROOT/out"; }                                # WORDS COMMAND...
 printed() { diff - <(sort "$ROOT/out") || fail "$1 gave a wrong result"; } # WORDS; stdin: the right lines, sorted
 were_read() { helper were_read "$ROOT/model" "$@"; }                       # MOUNT TREE directories|files
-rpcs='.name.calls + .stores.calls'
 
 mount_at "$M"
 helper make "$ROOT/model"
@@ -32,43 +23,43 @@ head -c 16M /dev/urandom | tee "$ROOT/model/large" > "$M/large"
 install -d -m 1777 "$M/public"
 
 new_mount
-at_most 80 .name.calls "find in 400 directories" find "$M/found" -printf '%P %y\n'
+run "find in 400 directories" find "$M/found" -printf '%P %y\n'
 find "$ROOT/model/found" -printf '%P %y\n' | sort | printed find
 
 new_mount
-at_most 80 .name.calls "du of 400 directories" du --inodes "$M/summed"
+run "du of 400 directories" du --inodes "$M/summed"
 du --inodes "$ROOT/model/summed" | sed "s|$ROOT/model|$M|" | sort > "$ROOT/sums"
 printed du < "$ROOT/sums"
 mount_at "$OBSERVER" -o noatime
 until_true 30 were_read "$OBSERVER" summed directories || fail "another mount does not see the new access times"
 "$DFS" umount "$OBSERVER"
-at_most 10 .name.calls "a second du, after the access times were committed" du --inodes "$M/summed"
+run "a second du, after the access times were committed" du --inodes "$M/summed"
 printed "the second du" < "$ROOT/sums"
 
 new_mount
-at_most 60 .name.calls "tar -c of 200 files" tar -C "$M" -c archived
+run "tar -c of 200 files" tar -C "$M" -c archived
 mkdir "$ROOT/unpacked"
 tar -C "$ROOT/unpacked" -xf "$ROOT/out"
 diff -r "$ROOT"/{model,unpacked}/archived || fail "the archive is wrong"
 were_read "$M" archived files || fail "tar has not updated the access times"
 
 new_mount
-at_most 150 .name.calls "rm -rf of 156 directories" rm -rf "$M/removed"
+run "rm -rf of 156 directories" rm -rf "$M/removed"
 
 new_mount
 [ ! -e "$M/removed" ] || fail "the removed tree is back"
-at_most 30 .name.calls "ls -l of 200 links" ls -l "$M/links"
+run "ls -l of 200 links" ls -l "$M/links"
 diff <(awk '/->/ { print $(NF - 2), $NF }' "$ROOT/out" | sort) <(find "$ROOT/model/links" -type l -printf '%P %l\n' | sort) ||
   fail "ls shows wrong targets"
 
 new_mount
-at_most 40 .name.calls "listing 5,000 files by 4 KiB, with a stat of each" helper list_and_stat "$M/flat"
+run "listing 5,000 files by 4 KiB, with a stat of each" helper list_and_stat "$M/flat"
 helper list_and_stat "$ROOT/model/flat" | sort | printed "the listing"
 
-at_most 50 .name.calls "1,000 calls of statfs" helper statfs_loop "$M"
+run "1,000 calls of statfs" helper statfs_loop "$M"
 
 new_mount
-at_most 100 "$rpcs" "importing 270 Python modules from 6 packages" helper import_modules "$M/python"
+run "importing 270 Python modules from 6 packages" helper import_modules "$M/python"
 helper import_modules "$ROOT/model/python" | sort | printed Python
 
 cmp "$ROOT/model/large" "$M/large"
@@ -78,14 +69,16 @@ read_under_successor() {
   mkdir "$M/after" && sync "$M/after" # the mount has reached the new leader
   cat "$M/large"
 }
-at_most 0 .stores.bytesRead "reading a cached file under a new leader" read_under_successor
+before=$(bytes_fetched)
+run "reading a cached file under a new leader" read_under_successor
+[ "$(bytes_fetched)" = "$before" ] || fail "the file was fetched again"
 [ "$(of_leader id)" = "$successor" ] || fail "$successor does not lead"
 cmp "$ROOT/model/large" "$ROOT/out"
 
 "$DFS" umount "$M"
 ask invite client --root-squash 2> /dev/null | DFS_KEYS=$ROOT/squashed "$DFS" join --key-only --name squashed > /dev/null
 DFS_KEYS=$ROOT/squashed mount_at "$M"
-at_most 100 .name.calls "500 creates by a root-squash client" helper create_files "$M/public/new" 500
+run "500 creates by a root-squash client" helper create_files "$M/public/new" 500
 new_mount
 helper create_files "$ROOT/model/new" 500
 diff -r "$ROOT/model/new" "$M/public/new" || fail "the root-squash client's files are wrong"
@@ -93,4 +86,3 @@ diff -r "$ROOT/model/new" "$M/public/new" || fail "the root-squash client's file
 
 "$DFS" umount "$M"
 fsck_clean
-[ ${#exceeded[@]} = 0 ] || fail "too expensive: ${exceeded[*]}"

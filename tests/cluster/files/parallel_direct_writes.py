@@ -1,35 +1,49 @@
-"""parallel_direct_writes.py MOUNT OTHER: see parallel-direct-writes.sh."""
+"""parallel_direct_writes.py MOUNT OTHER STORE-PID: see parallel-direct-writes.sh."""
 import fcntl
 import json
 import mmap
 import os
 import re
+import signal
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 PAGE, THREADS, ROUNDS = 4096, 32, 10
-mount, other = sys.argv[1:]
+mount, other, store = sys.argv[1], sys.argv[2], int(sys.argv[3])
 
 
-def store_calls():
-    return json.loads(os.getxattr(mount, 'user.dfs.stats'))['client']['stores']['calls']
+def pending_writes():
+    return sum(one['request'] == 'write' for one in json.loads(os.getxattr(mount, 'user.dfs.stats'))['waiting'])
 
 
 def overwrite(fd, letter):
-    """Returns the number of writes per call to a store."""
-    before = store_calls()
     with ThreadPoolExecutor(THREADS) as pool:
         list(pool.map(lambda i: [os.pwrite(fd, letter * PAGE, i * PAGE) for _ in range(ROUNDS)], range(THREADS)))
-    return THREADS * ROUNDS / (store_calls() - before)
+
+
+def expect_parallel_writes(fd):
+    """While the store is stopped no write completes, so all threads reach the mount unless the kernel serializes them."""
+    with ThreadPoolExecutor(THREADS) as pool:
+        os.kill(store, signal.SIGSTOP)
+        try:
+            writes = [pool.submit(os.pwrite, fd, b'p' * PAGE, i * PAGE) for i in range(THREADS)]
+            deadline = time.monotonic() + 30
+            while (pending := pending_writes()) < THREADS:
+                assert time.monotonic() < deadline, f'only {pending} writes at once'
+                time.sleep(0.01)
+        finally:
+            os.kill(store, signal.SIGCONT)
+    assert [write.result() for write in writes] == [PAGE] * THREADS
 
 
 created = os.open(f'{mount}/f', os.O_RDWR | os.O_DIRECT | os.O_CREAT)
 direct = os.open(f'{mount}/f', os.O_RDWR | os.O_DIRECT)
 os.ftruncate(direct, THREADS * PAGE)
-together = overwrite(created, b'a'), overwrite(direct, b'b')
-print('writes per call:', together)
-if [int(n) for n in re.findall(r'\d+', os.uname().release)[:2]] >= [6, 9]:
-    assert min(together) > 1.5, together
+for fd, letter in (created, b'a'), (direct, b'b'):
+    overwrite(fd, letter)
+    if [int(n) for n in re.findall(r'\d+', os.uname().release)[:2]] >= [6, 9]:
+        expect_parallel_writes(fd)
 
 buffered, remote = os.open(f'{mount}/f', os.O_RDWR), os.open(f'{other}/f', os.O_RDWR)
 for letter in b'c', b'd':
