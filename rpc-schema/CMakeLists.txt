@@ -13,10 +13,12 @@ list(FILTER generated_headers EXCLUDE REGEX "(mirror|group_check).capnp.h$")
 target_precompile_headers(dfs_schema PRIVATE <algorithm> <cstring> <deque> <filesystem> <fstream> <functional> <map> <memory> <optional> <set>
                           <sstream> <string> <vector> <kj/async-io.h> <kj/debug.h> <capnp/message.h> <capnp/rpc.h> <capnp/rpc-twoparty.h>
                           <capnp/serialize.h> <nlohmann/json.hpp> <list> <unordered_map> ${generated_headers})
-# Most sources include these, so an edit of one recompiles nearly everything in any case.
-target_include_directories(dfs_schema PRIVATE ${CMAKE_SOURCE_DIR})
-target_precompile_headers(dfs_schema PRIVATE <common/async/waiting.h> <common/base/env.h> <common/base/unit_set.h> <common/cluster/view.h>
-                          <common/net/wire.h>)
+# Most sources include these, so an edit of one recompiles nearly everything in any case. Not for clang-tidy, which would skip them.
+if(CMAKE_UNITY_BUILD)
+  target_include_directories(dfs_schema PRIVATE ${CMAKE_SOURCE_DIR})
+  target_precompile_headers(dfs_schema PRIVATE <common/async/waiting.h> <common/base/env.h> <common/base/unit_set.h> <common/cluster/view.h>
+                            <common/net/wire.h>)
+endif()
 
 if(DFS_TESTS) # the same headers, for dfs_unoptimised()
   find_package(GTest REQUIRED)

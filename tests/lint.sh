@@ -11,12 +11,13 @@ if ! git cat-file -e "$since" 2> /dev/null; then
   exit 77
 fi
 # Renames are followed commit by commit: a file that has changed much and moved since is still an old one.
+for file; do [ -f "$file" ] || { echo "usage: tests/lint.sh [FILE...]: $file is no file"; exit 2; }; done
 mapfile -t new < <(
   {
     git ls-tree -r --name-only "$since" | sed 's/^/old\t/'
     git log --reverse --format= --name-status --diff-filter=R -M "$since..HEAD"
     git diff --name-status --diff-filter=R -M HEAD
-    git --literal-pathspecs ls-files --cached --others --exclude-standard -- "$@" | sed 's/^/now\t/'
+    git -c core.quotePath=off --literal-pathspecs ls-files --cached --others --exclude-standard -- "$@" | sed 's/^/now\t/'
   } | awk -F '\t' '$1 == "old" { old[$2] } $1 ~ /^R/ && $2 in old { old[$3] } $1 == "now" && !($2 in old) { print $2 }'
 )
 

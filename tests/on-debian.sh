@@ -30,7 +30,8 @@ if [ "$part" != tests ]; then
   echo "quickstart works on $suite"
 fi
 if [ "$part" = short ]; then
-  inside "$root" 'cd /src/dfs && tests/run.sh unit && tests/run.sh one 80-posix && tests/run.sh one 20-two-mounts'
+  inside "$root" 'cd /src/dfs && tests/run.sh unit && tests/run.sh one 20-two-mounts &&
+    tests/run.sh one 80-posix && tests/run.sh one 80-posix-other-callers && tests/run.sh one 80-posix-on-a-local-disk'
 elif [ "$part" != quickstart ]; then
   inside "$root" /src/dfs/tests/run.sh
 fi

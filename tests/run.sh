@@ -49,7 +49,7 @@ build() { # PRESET TARGET...
 
 built() { part="build $1" prerequisite "build $1" build "$@"; }
 
-program_path() { find "build/$1" -type f -name "$2" -perm -u+x; } # PRESET TARGET
+program_path() { find "build/$1" -type f -name "$2" -perm -u+x -print0 | xargs -0r ls -t | head -n 1; } # PRESET TARGET: the newest
 
 unit_programs() { # PRESET: the names of all test programs but the simulator's
   find "build/$1/test-sources" -type f ! -name 'dfs_sim_*' -printf '%f\n' | sort

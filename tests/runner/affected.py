@@ -79,10 +79,10 @@ class Selector:
         texts = {user: read(user) for user in glob.glob(CLUSTER + '**/*.[ps][yh]', recursive=True)}
         found, pending = {path}, [path]
         while pending:
-            name = re.escape(os.path.basename(pending.pop()))
-            uses = re.compile(rf'(?<![\w.-]){name}\b|(?:import|from) {name.removesuffix(re.escape(".py"))}\b')
+            name = os.path.basename(pending.pop())
+            uses = re.compile(rf'(?<![\w.-]){re.escape(name)}\b|(?:import|from) {re.escape(name.removesuffix(".py"))}\b')
             users = {user for user, text in texts.items() if user not in found and uses.search(text)}
-            pending += [user for user in users if user[len(CLUSTER):-3] not in self.names['script']]
+            pending += [user for user in users if user.removeprefix(CLUSTER).removesuffix('.sh') not in self.names['script']]
             found |= users
         return {user[len(CLUSTER):-3] for user in found if user.endswith('.sh')} & set(self.names['script'])
 
@@ -90,9 +90,13 @@ class Selector:
         folder = os.path.dirname(path)
         if os.path.isfile(path) and not path.endswith('.md'):
             yield 'lint', path
+        if path.endswith('CMakeLists.txt'):
+            path = folder = EVERYTHING
+        if path.endswith('/README.md'):
+            return
         if path not in self.rows and (path.endswith('.md') or path.startswith(CLUSTER)):
             yield from (('script', name) for name in self.scripts_using(path))
-        elif path.endswith('_test.cc') and folder.removeprefix('tests/sim/') in self.names['histories']:
+        elif folder in ('tests/sim/' + name for name in self.names['histories']):
             yield 'histories', os.path.basename(folder)
             yield from (('seeds', kind) for kind in self.names['seeds'] if os.path.isfile(path) and f'TEST(Simulator, {kind}' in read(path))
         elif path.endswith('_test.cc') and self.is_unit_test(path):

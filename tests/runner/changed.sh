@@ -2,11 +2,12 @@
 # `tests/run.sh changed`: runs what affected.py selects for the edited files, in the dev build.
 
 changed_files() { # [BASE]: since that commit; by default those not yet committed, or else those of the last commit
-  local files
-  files=$(git diff --name-only --no-renames "${1:-HEAD}" -- && git ls-files --others --exclude-standard)
-  [ -n "${1:-}$files" ] || files=$(git diff --name-only --no-renames HEAD^ --)
-  echo "$files"
+  local files git=(git -c core.quotePath=off)
+  files=$("${git[@]}" diff --name-only --no-renames "${1:-HEAD}" -- && "${git[@]}" ls-files --others --exclude-standard) || return
+  if [ -n "${1:-}$files" ]; then echo "$files"; else "${git[@]}" diff --name-only --no-renames HEAD^ --; fi
 }
+
+skipped() { check "$1" bash -c 'echo "SKIPPED: $0"; exit 77' "$2"; } # NAME REASON
 
 selected() { sed -n "s/^$1 //p" "${results:?}/selected"; } # KIND: one a line
 
@@ -16,7 +17,10 @@ select_tests() { # [BASE]
 }
 
 selected_unit_programs() {
-  selected unit | grep -rlFf - build/dev/test-sources | sed 's,.*/,,' | sort
+  local source
+  for source in $(selected unit); do
+    grep -rlF "/$source" build/dev/test-sources || check "a test program is built from $source" false >&2
+  done | sed 's,.*/,,' | sort -u
 }
 
 seed_program() { if [ "$1" = ColdSteps ]; then echo dfs_sim_cold_test; else echo dfs_sim_seeds_test; fi; } # KIND
@@ -41,7 +45,7 @@ selected_cluster_jobs() {
 }
 
 run_changed() { # [BASE]
-  local units=() targets=() files=() clusters computing scripts
+  local units=() targets=() files=() clusters computing scripts name
   part='sources and tooling' check "selection" select_tests "$1" || return
   # shellcheck disable=SC2046
   static_checks $(selected check | grep -vx man)
@@ -52,9 +56,12 @@ run_changed() { # [BASE]
   fi
   clusters=$(selected_cluster_jobs)
   if [ -n "$clusters" ] && [ "$(id -u)" -ne 0 ]; then
-    check "cluster scripts" eval 'echo "SKIPPED: they mount file systems: run this with sudo"; (exit 77)'
+    skipped "cluster scripts" "they mount file systems: run this with sudo"
     clusters=
   fi
+  for name in $(selected script | grep -xFf <(cluster_jobs long first | cut -f 1)); do
+    skipped "$name" "it has tier long: run it with tests/run.sh one $name"
+  done
   mapfile -t scripts < <(awk 'NF { print $1 }' <<< "$clusters")
   mapfile -t targets < <({ selected target; selected_simulator_programs; targets_of_scripts "${scripts[@]}"; } | sort -u)
   targets+=("${units[@]}")

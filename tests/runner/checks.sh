@@ -63,6 +63,8 @@ terminate_tree() { # PID. Prints the processes to wait for
   # stopped member: the kernel would send that group SIGHUP, which can kill a test's cleanup.
   kill -STOP "$1" || return
   children=$(pgrep -P "$1")
+  # A cluster script's subreaper has adopted its daemons, which the script's cleanup needs.
+  [[ $(ps -ww -o args= -p "$1") != *"processes.py run "* ]] || children=$(pgrep -oP "$1")
   # timeout would pass the signal on twice, and the second one can kill its test's cleanup. It ends when that is done.
   [[ -z $children || $(ps -o comm= -p "$1") != timeout ]] || awaited=
   for child in $children; do

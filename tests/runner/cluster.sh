@@ -11,6 +11,7 @@ targets_of_scripts() { # SCRIPT...: what must be built for them
   for script; do
     echo dfs_programs
     grep -ow 'dfs-csi\|dfs_posix_[a-z]*\|man' "tests/cluster/$script.sh"
+    [[ $script != 80-posix* ]] || echo dfs_posix_tests
     [[ $script != long/* ]] || printf '%s\n' dfs-csi man
   done | sort -u
 }

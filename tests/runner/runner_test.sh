@@ -166,7 +166,8 @@ for name in cold seeds; do
   stub build/dev/tests/dfs_sim_${name}_test
 done
 stub tests/cluster/rare.sh '# . lib/outer.sh'
-echo '# inner.py' > tests/cluster/lib/outer.sh
+echo '# rare.py' > tests/cluster/lib/outer.sh
+echo 'import inner' > tests/cluster/rare.py
 touch tests/cluster/lib/inner.py
 printf '%s\n' 'one | two | cold | Cold[DS]* | new' 'two | | | |' 'tests/sim tests/sim/world | | * | |' '* | * | * | * | ci version' \
   > tests/runner/affected.txt
@@ -179,6 +180,7 @@ edited() { # PATH: and nothing else
   run 0 changed
 }
 git init -q -b main && commit
+run 1 changed # nothing to compare with
 edited one/code.cc
 called dfs_one_test dfs_two_test 'dfs_sim_cold_test .*=-Simulator' 'dfs_sim_cold_test .*ColdSteps' 'dfs_sim_seeds_test .*ColdData' new.sh \
   'lint.sh one/code.cc$' 'cmake --build --preset dev .*dfs_programs'
@@ -198,6 +200,10 @@ not_called new.sh dfs_
 edited README.md
 called guide.sh 'python3 tests/check-docs.py'
 not_called http.sh dfs_ lint
+edited tests/cluster/long/slow.sh
+said '^skipped: long/slow: '
+edited one/CMakeLists.txt
+called 'dfs_sim_seeds_test .*Promises' version_test
 edited unknown.txt
 called dfs_one_test dfs_two_test 'dfs_sim_seeds_test .*Promises' '10-both.sh default' new.sh version_test
 not_called rare
@@ -209,6 +215,9 @@ not_called dfs_two_test
 run 0 changed HEAD~2
 called heavy.sh dfs_two_test
 run 2 changed no-such-commit
+mv build/dev/test-sources/dfs_two_test "$work"
+run 1 changed HEAD~2
+said 'failed: a test program is built from two/'
 touch "$work/broken"
 run 1 changed
 not_called heavy.sh

@@ -2,6 +2,7 @@
 
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "fuse-client/vfs/wire_forms.h"
 #include "tools/mirror/inode_forms.h"
 
 #include <fcntl.h>
