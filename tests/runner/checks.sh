@@ -8,7 +8,7 @@ part=other # the part of the run whose time a check counts for
 passed_before= # if set, a file that lists complete passes: these checks are not repeated
 
 check() { # NAME COMMAND...: its output comes when it ends. Fails if the command does
-  local name=$1 log=$results/${1//\//_}.log start=$EPOCHREALTIME word skips= times
+  local name=$1 log=$results/${1//\//_}.log start=$EPOCHREALTIME word times skips=
   if [ -n "$passed_before" ] && grep -qxF -- "$name" "$passed_before"; then
     echo "passed $name" >> "$results/all"
     echo "--- passed earlier: $name"
