@@ -3,6 +3,21 @@ find_package(GTest REQUIRED)
 # The simulator links all daemons and the client without FUSE; tests/fuse links the FUSE edge with a fake kernel.
 dfs_library(dfs_world sim/world dfs_common)
 dfs_library(dfs_sim sim dfs_world dfs_nameserver dfs_storaged dfs_mirror)
+
+# The simulator's tests are not optimised, since their time goes into the libraries. Of a template that both instantiate, the linker
+# keeps the first copy. So the libraries must precede the tests on the command line, which only options do.
+set(libraries_first LINKER:--whole-archive $<TARGET_FILE:dfs_sim> LINKER:--no-whole-archive)
+get_target_property(pending dfs_sim LINK_LIBRARIES)
+while(pending)
+  list(POP_FRONT pending library)
+  if(library MATCHES "^dfs_" AND NOT library STREQUAL dfs_system_headers)
+    list(APPEND libraries_first $<TARGET_FILE:${library}>)
+    get_target_property(dependencies ${library} LINK_LIBRARIES)
+    list(APPEND pending ${dependencies})
+    list(REMOVE_DUPLICATES pending)
+  endif()
+endwhile()
+
 # Each subfolder holds the tests of one subject, and is the program dfs_sim_SUBJECT_test. dfs_sim_test links all of them.
 add_executable(dfs_sim_test)
 file(GLOB subjects CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/sim sim/*/*_test.cc)
@@ -14,7 +29,8 @@ foreach(subject ${subjects})
   file(WRITE ${CMAKE_BINARY_DIR}/test-sources/dfs_sim_${subject}_test "${sources}")
   add_library(dfs_sim_${subject} OBJECT ${sources})
   target_link_libraries(dfs_sim_${subject} PUBLIC dfs_sim GTest::gtest GTest::gtest_main)
-  dfs_unoptimised(dfs_sim_${subject}) # its time goes into the libraries
+  dfs_unoptimised(dfs_sim_${subject})
+  target_link_options(dfs_sim_${subject} INTERFACE ${libraries_first})
   add_executable(dfs_sim_${subject}_test EXCLUDE_FROM_ALL)
   target_link_libraries(dfs_sim_${subject}_test PRIVATE dfs_sim_${subject})
   target_link_libraries(dfs_sim_test PRIVATE dfs_sim_${subject})

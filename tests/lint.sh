@@ -69,6 +69,12 @@ by_component() { # stdin: sources. Those of a component on one line, its tests o
   } END { for (key in of) print length(of[key]) of[key] }' | sort -rn | cut -d' ' -f2-
 }
 
+check_scripts() { # Against lib.sh without its functions, which shellcheck would analyse again for each of 200 scripts
+  mkdir -p "$build/outline/subject"
+  sed -E '/^\w+\(\) \{ [^#]/d; /^\w+\(\) \{/,/^\}/d' tests/cluster/lib.sh > "$build/outline/lib.sh"
+  shellcheck -S warning -x -P "$build/outline:$build/outline/subject:SCRIPTDIR:tests/cluster" "${scripts[@]}"
+}
+
 prepare_tidy() { # A compile command for each file, the generated and precompiled headers, and the plugin
   local source=tests/lint/tidy_scope.cc
   cmake -S . -B "$build" -G Ninja -DDFS_CSI=ON -DCMAKE_UNITY_BUILD=OFF > /dev/null || return
@@ -80,7 +86,7 @@ prepare_tidy() { # A compile command for each file, the generated and precompile
 }
 
 bad=0
-if [ ${#scripts[@]} -gt 0 ]; then shellcheck -S warning -x -P SCRIPTDIR:tests/cluster "${scripts[@]}" || bad=1; fi
+if [ ${#scripts[@]} -gt 0 ]; then check_scripts || bad=1; fi
 if [ ${#python[@]} -gt 0 ]; then flake8 --max-line-length 140 "${python[@]}" || bad=1; fi
 if [ ${#typed[@]} -gt 0 ]; then mypy --ignore-missing-imports "${typed[@]}" || bad=1; fi
 if [ ${#sources[@]} -gt 0 ]; then

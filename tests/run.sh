@@ -56,8 +56,8 @@ unit_programs() { # PRESET: the names of all test programs but the simulator's
 }
 
 unit_jobs() { # PRESET PROGRAM...: lines for side_by_side
-  local name
-  for name in "${@:2}"; do printf '%s %s\ttimeout 600 %s --gtest_brief=1\n' "$1" "$name" "$(program_path "$1" "$name")"; done
+  local name seeds=${UNIT_SEEDS:+DFS_SIM_SEEDS=$UNIT_SEEDS }
+  for name in "${@:2}"; do printf '%s %s\t%stimeout 600 %s --gtest_brief=1\n' "$1" "$name" "$seeds" "$(program_path "$1" "$name")"; done
 }
 
 unit_tests() { # PRESET
@@ -140,8 +140,8 @@ man_pages() { part='sources and tooling' check "man pages" python3 tests/check-m
 
 compute_for_ci() {
   linters &
-  run_histories_and_seeds release "$SEEDS"
   run_cold_histories_under_asan
+  run_histories_and_seeds release "$SEEDS"
   wait
 }
 
@@ -166,7 +166,7 @@ run_tiers() { # TIERS PROFILES
   clusters_beside compute_for_ci "$@"
 }
 
-run_ci() { SEEDS=${SEEDS:-20} COHERENCE_ROUNDS=${COHERENCE_ROUNDS:-300} run_tiers ci first; }
+run_ci() { SEEDS=${SEEDS:-20} UNIT_SEEDS=2 COHERENCE_ROUNDS=${COHERENCE_ROUNDS:-300} run_tiers ci first; }
 run_full() { SEEDS=${SEEDS:-40} run_tiers ci,full usual; }
 
 run_release() { # [--restart]

@@ -71,7 +71,7 @@ run_changed() { # [BASE]
   mapfile -t files < <(selected lint)
   [ ${#files[@]} -eq 0 ] || linters "${files[@]}" &
   [ -z "$clusters" ] || COHERENCE_ROUNDS=${COHERENCE_ROUNDS:-300} run_cluster_jobs dev <<< "$clusters" &
-  [ ${#units[@]} -eq 0 ] || unit_jobs dev "${units[@]}" | part='unit tests' side_by_side
+  [ ${#units[@]} -eq 0 ] || UNIT_SEEDS=2 unit_jobs dev "${units[@]}" | part='unit tests' side_by_side
   computing=$(selected_simulator_jobs)
   [ -z "$computing" ] || part=simulator side_by_side <<< "$computing"
   wait

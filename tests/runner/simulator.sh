@@ -43,5 +43,5 @@ run_cold_histories_under_asan() { # The short ones, in which stores encode, repa
   local filter
   filter=$(printf 'StripeHistories.%s*:' Z1 Z2 Z4 Z5Damage Z6ALost Z7 Z8AScrub Z8Lost Z9Overwritten Z9AnOutdated)
   simulator_built asan dfs_sim_cold_test || return
-  history_jobs asan dfs_sim_cold_test 1 "$filter" | part=simulator side_by_side
+  history_jobs asan dfs_sim_cold_test 2 "$filter" | part=simulator side_by_side
 }
