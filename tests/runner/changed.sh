@@ -34,7 +34,7 @@ selected_simulator_programs() {
 selected_simulator_jobs() {
   local name
   for name in $(selected seeds); do seed_jobs dev "$(seed_program "$name")" "${SEEDS:-4}" "$name"; done
-  for name in $(selected histories); do history_jobs dev "dfs_sim_${name}_test" 2; done
+  for name in $(selected histories); do history_jobs dev "dfs_sim_${name}_test" 4; done
 }
 
 selected_cluster_jobs() {
