@@ -81,6 +81,7 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 if(DFS_FAST_BUILD)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 8) # an edit recompiles little, and a clean build takes longer
   add_compile_options(-O1 "SHELL:-mllvm -fast-isel")
+  add_compile_options("SHELL:-Xclang -fno-pch-timestamp") # so ccache still has the objects when the edit of a header is undone
 endif()
 
 # Such a unit takes up to 1.5 GiB to compile: no more at once than there are cores and memory for.
