@@ -76,6 +76,8 @@ class DiskFile {
   // fdatasync: what was written before the call is on the disk, and the size. After IO nothing is
   // known of what was written since the last sync, and asking again proves nothing: the store goes
   // out of service.
+  virtual kj::Promise<void> evictCleanPages() { return kj::READY_NOW; }
+  // Later reads of what is not dirty come from the disk. Linux keeps a page whose write-back has failed, as a clean one (Y12).
   virtual kj::Promise<Errno> writeAndSync(uint64_t offset, Bytes data) {
     return write(offset, data).then([this](Errno err) -> kj::Promise<Errno> {
       if (err != Errno::OK) return err;

@@ -205,6 +205,12 @@ class RealFile final : public DiskFile {
     return pool_.run([file = file_]() { return fdatasync(file->fd) == 0 ? Errno::OK : Errno::IO; });
   }
 
+  kj::Promise<void> evictCleanPages() override {
+    return pool_
+        .run([file = file_]() { return posix_fadvise(file->fd, 0, 0, POSIX_FADV_DONTNEED); })
+        .ignoreResult();  // it fails only for pipes and bad arguments
+  }
+
   kj::Promise<Errno> writeAndSync(uint64_t offset, Bytes data) override {
     // One way to a thread and back instead of two.
     size_ = std::max(size_, offset + data.size());

@@ -80,6 +80,7 @@ class MemoryKv final : public Kv {
     auto before = commits_.addBranch();
     auto mine =
         before.then([this, delay]() { return time_.timer.afterDelay(delay); }).then([this]() {
+          KJ_REQUIRE(!state_->faults->takeFailure(), "a store on disk has failed", "committing");
           state_->apply(state_->underWay.front());
           state_->underWay.pop_front();
         });

@@ -7,6 +7,7 @@
 // simulated disk.
 
 #include "common/base/kv.h"
+#include "tests/sim/world/flush_faults.h"
 #include "tests/sim/world/sim_cpu.h"
 #include "tests/sim/world/sim_random.h"
 #include "tests/sim/world/virtual_time.h"
@@ -16,6 +17,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace dfs {
 
@@ -30,8 +32,16 @@ struct MemoryKvState {
   bool open = false;
   SimCpu* cpu = nullptr;          // which spends a microsecond on each search and write
   std::optional<Key> unreadable;  // as a damaged page: whatever reads or changes this record throws
+  std::shared_ptr<FlushFaults> faults = std::make_shared<FlushFaults>();
+  std::vector<Delta> undo;  // of the commits that are only in the drive's cache, oldest first
 
-  void powerCut(SimRandom& random) { crash(random); }
+  void powerCut(SimRandom& random) {
+    crash(random);
+    if (undo.empty()) return;
+    for (auto lost = random.below(undo.size() + 1); lost > 0; --lost, undo.pop_back())
+      change(undo.back());
+    undo.clear();
+  }
   void crash(SimRandom& random) {
     // Also after a killed process: some of the commits under way have reached the disk, in order.
     size_t kept = random.below(underWay.size() + 1);
@@ -39,6 +49,16 @@ struct MemoryKvState {
     underWay.clear();
   }
   void apply(const Delta& delta) {
+    if (faults->lies) {
+      auto& before = undo.emplace_back();
+      for (auto& [key, value] : delta) {
+        auto found = durable.find(key);
+        before[key] = found == durable.end() ? std::nullopt : std::optional(found->second);
+      }
+    }
+    change(delta);
+  }
+  void change(const Delta& delta) {
     for (auto& [key, value] : delta) {
       if (value) {
         durable[key] = *value;

@@ -4,6 +4,7 @@
 #include "tests/sim/world/sim_file.h"
 
 #include <set>
+#include <utility>
 
 namespace dfs {
 
@@ -37,6 +38,47 @@ void SimDisk::rename(std::function<void(Names&)> change) {
 void SimDisk::powerCut() {
   putBack(copy());
   memory_.clear();
+  faults_->lies = false;
+}
+
+void SimDisk::dropCaches() {
+  for (auto& [name, file] : names_) {
+    file->endSync(file->beginSync(), faults_->lies);
+    file->evictCleanPages();
+    file->hasUnreportedError = false;
+  }
+  flushNames(unsyncedSteps_.size());
+  memory_.clear();
+}
+
+void SimDisk::evictCleanPages() {
+  for (auto& [name, file] : names_) file->evictCleanPages();
+}
+
+void SimDisk::failWriteBack(std::string_view pathPart) {
+  for (auto& [name, file] : names_) {
+    if (name.find(pathPart) == std::string::npos || !file->isDirty()) continue;
+    file->failWriteBack(random_);
+    file->hasUnreportedError = true;
+    ++faults_->failed;
+  }
+}
+
+void SimDisk::setLiesAboutFlushes(bool on) {
+  faults_->lies = on;
+  if (on) return;
+  for (auto& [name, file] : names_) file->drainDriveCache();
+  for (auto& [name, kv] : kvs_) kv->undo.clear();
+  flushNames(std::exchange(confirmedSteps_, 0));
+}
+
+void SimDisk::flushNames(size_t steps) {
+  if (faults_->lies) {
+    confirmedSteps_ = kj::max(confirmedSteps_, steps);
+    return;
+  }
+  for (size_t i = 0; i < steps; ++i) unsyncedSteps_[i](durableNames_);
+  unsyncedSteps_.erase(unsyncedSteps_.begin(), unsyncedSteps_.begin() + steps);
 }
 
 SimDisk::Copy SimDisk::copy() {
@@ -72,6 +114,7 @@ void SimDisk::putBack(const Copy& copy) {
   }
   durableNames_ = names_;
   unsyncedSteps_.clear();
+  confirmedSteps_ = 0;
   kvs_.clear();
   for (auto& [name, kv] : copy.kvs) kvs_[name] = std::make_shared<MemoryKvState>(*kv);
 }
@@ -197,11 +240,21 @@ class SimDiskFile final : public DiskFile {
 
   kj::Promise<Errno> sync() override {
     if (disk_.failSyncs_) return Errno::IO;
+    // The error is used up at once: a process that is killed during the delay takes it along.
+    bool fails = disk_.faults_->takeFailure();
+    if (fails) file_->failWriteBack(disk_.random_);
+    fails = std::exchange(file_->hasUnreportedError, false) || fails;
     auto state = file_->beginSync();
-    return disk_.syncDelay().then([file = file_, state = kj::mv(state)]() {
-      file->endSync(state);
-      return Errno::OK;
-    });
+    return disk_.syncDelay().then(
+        [faults = disk_.faults_, file = file_, state = kj::mv(state), fails]() {
+          file->endSync(state, faults->lies);
+          return fails ? Errno::IO : Errno::OK;
+        });
+  }
+
+  kj::Promise<void> evictCleanPages() override {
+    file_->evictCleanPages();
+    return kj::READY_NOW;
   }
 
   kj::Promise<Errno> allocate(uint64_t offset, uint64_t bytes) override {
@@ -349,20 +402,13 @@ class SimDirectory final : public Disk {
   }
 
   kj::Promise<Errno> syncDirectory(kj::StringPtr) override {
-    if (disk_.failSyncs_) return Errno::IO;
+    if (disk_.failSyncs_ || disk_.faults_->takeFailure()) return Errno::IO;
     size_t steps = disk_.unsyncedSteps_.size();
     auto names = disk_.names_;
     return disk_.syncDelay().then([this, steps, names = kj::mv(names)]() {
       // Another sync may have been quicker: what it has made durable is no longer in the list.
       size_t now = disk_.unsyncedSteps_.size();
-      if (now >= steps && steps > 0) {
-        for (size_t i = 0; i < steps; ++i) disk_.unsyncedSteps_[i](disk_.durableNames_);
-        disk_.unsyncedSteps_.erase(disk_.unsyncedSteps_.begin(),
-                                   disk_.unsyncedSteps_.begin() + steps);
-      } else {
-        for (auto& step : disk_.unsyncedSteps_) step(disk_.durableNames_);
-        disk_.unsyncedSteps_.clear();
-      }
+      disk_.flushNames(now >= steps && steps > 0 ? steps : now);
       return Errno::OK;
     });
   }
@@ -375,6 +421,7 @@ class SimDirectory final : public Disk {
   kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) override {
     auto& state = disk_.kvs_[pathOf(directory)];
     if (!state) state = std::make_shared<MemoryKvState>();
+    state->faults = disk_.faults_;
     return newMemoryKv(state, disk_.time_, disk_.random_);
   }
 

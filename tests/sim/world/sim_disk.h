@@ -7,6 +7,7 @@
 // Thread: the simulator's. Owner: SimMachine; outlives the processes on it.
 
 #include "common/base/env.h"
+#include "tests/sim/world/flush_faults.h"
 #include "tests/sim/world/sim_random.h"
 #include "tests/sim/world/virtual_time.h"
 
@@ -38,6 +39,10 @@ class SimDisk {
   // REQUIRES: the machine's processes are gone. What a crash keeps is drawn from the world's random
   // numbers.
 
+  void dropCaches();
+  // A clean reboot: dirty pages are written, and the machine's memory is lost. REQUIRES: as powerCut().
+  void evictCleanPages();  // at any time: pages whose write-back has failed show their old bytes
+
   struct Copy {
     std::map<std::string, std::shared_ptr<SimFile>> files;  // by path; directories end in '/'
     std::map<std::string, std::shared_ptr<MemoryKvState>> kvs;
@@ -60,6 +65,16 @@ class SimDisk {
   void refuseCommits(bool on);                    // of its stores: NO_SPACE
   void loseStores() { kvs_.clear(); }             // REQUIRES: nobody has one open
   void failSyncs(bool on) { failSyncs_ = on; }    // EIO
+  void failNextFlushes(uint32_t count) { faults_->failuresLeft = count; }
+  // As on Linux: the sync of a file returns EIO once, and all or some of its dirty pages count as clean without having been written.
+  // They stay readable, and no later sync writes them. A directory's sync returns EIO; a Kv's commit throws, and may or may not count.
+  void failWriteBack(std::string_view pathPart = {});
+  // The same, now, for the dirty files whose path contains it. The next sync of each reports it.
+  uint64_t failedFlushes() const { return faults_->failed; }
+  void setLiesAboutFlushes(bool on);
+  // Flushes of files, names and Kvs are confirmed but stay in the drive's cache; a Kv loses whole commits, the last ones first.
+  // A power cut switches it off. Switching it off by hand makes the confirmed flushes durable.
+  bool liesAboutFlushes() const { return faults_->lies; }
   void setDelayUs(uint64_t low, uint64_t high, uint64_t syncLow, uint64_t syncHigh);
   bool flipBit(const std::string& path, uint64_t offset,
                uint8_t bit);         // on the platter; false: no such byte
@@ -100,6 +115,7 @@ class SimDisk {
   kj::Promise<void> syncDelay();
   void rename(std::function<void(Names&)> change);
   // Changes names_ now, and remembers the step for a power cut.
+  void flushNames(size_t steps);  // the first ones
 
   VirtualTime& time_;
   SimRandom& random_;
@@ -108,6 +124,8 @@ class SimDisk {
   bool punches_ = true;
   bool hidesSpace_ = false;
   bool failSyncs_ = false;
+  std::shared_ptr<FlushFaults> faults_ = std::make_shared<FlushFaults>();
+  size_t confirmedSteps_ = 0;  // of unsyncedSteps_, by a drive that lies
   uint64_t delayUs_[2] = {5, 60};
   uint64_t syncDelayUs_[2] = {100, 3000};
   uint64_t syncs_ = 0;

@@ -8,6 +8,7 @@
 #include <array>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -21,6 +22,7 @@ class SimFile {
   using Page = std::shared_ptr<Data>;  // null: zeros
 
   uint64_t size = 0;
+  bool hasUnreportedError = false;  // of a write-back: the next sync fails, in any process
 
   void write(uint64_t offset, Bytes data) {
     ++generation_;
@@ -92,10 +94,13 @@ class SimFile {
     }
     return sync;
   }
-  void endSync(const Sync& sync) {
+  void endSync(const Sync& sync, bool isLie = false) {
+    if (isLie && !sizeBeforeLies_) sizeBeforeLies_ = platterSize_;
     for (auto& [number, page] : sync.dirty) {
+      if (unwritten_.contains(number)) unwritten_[number] = page;  // a later flush has failed
       auto found = platter_.find(number);
       if (found == platter_.end()) continue;
+      if (isLie) beforeLies_.try_emplace(number, found->second);
       stale_[number] = found->second;
       if (changed_[number] <= sync.generation) {
         platter_.erase(found);
@@ -107,7 +112,32 @@ class SimFile {
     platterSize_ = sync.size;
   }
 
+  bool isDirty() const { return !platter_.empty(); }
+  void failWriteBack(SimRandom& random) {
+    // All dirty pages, or some, miss the platter. They stay readable and count as clean.
+    bool all = random.chance(50);
+    std::erase_if(platter_, [&](auto& page) {
+      if (!all && random.chance(50)) return false;
+      unwritten_[page.first] = page.second;
+      changed_.erase(page.first);
+      return true;
+    });
+  }
+  void evictCleanPages() {
+    for (auto& [number, old] : unwritten_) pages_[number] = old;
+    unwritten_.clear();
+  }
+  void drainDriveCache() {
+    beforeLies_.clear();
+    sizeBeforeLies_.reset();
+  }
+
   void powerCut(SimRandom& random) {
+    evictCleanPages();
+    for (auto& [number, old] : beforeLies_) platter_[number] = old;
+    platterSize_ = sizeBeforeLies_.value_or(platterSize_);
+    drainDriveCache();
+    hasUnreportedError = false;
     // Each write that was not synced is kept, dropped or torn; so is the size, where a longer file
     // has zeros in what was not kept.
     uint64_t mood = random.below(4);  // all dropped, all kept, or a mixture
@@ -142,6 +172,8 @@ class SimFile {
     ownOf(pages_[offset / kPage])[offset % kPage] ^= kj::byte(1u << bit);
     auto old = platter_.find(offset / kPage);
     if (old != platter_.end()) ownOf(old->second)[offset % kPage] ^= kj::byte(1u << bit);
+    old = unwritten_.find(offset / kPage);
+    if (old != unwritten_.end()) ownOf(old->second)[offset % kPage] ^= kj::byte(1u << bit);
     return true;
   }
 
@@ -237,6 +269,7 @@ class SimFile {
 
   Data& touch(uint64_t number) {
     auto& page = pages_[number];
+    platter_.insert(unwritten_.extract(number));
     platter_.try_emplace(number, page);
     changed_[number] = generation_;
     return ownOf(page);
@@ -246,6 +279,9 @@ class SimFile {
   std::map<uint64_t, Page> platter_;      // pages that were not synced: what lies below
   std::map<uint64_t, uint64_t> changed_;  // their last write's generation
   std::map<uint64_t, Page> stale_;        // what the platter had before the last sync of a page
+  std::map<uint64_t, Page> unwritten_;    // clean pages whose write-back failed: what lies below
+  std::map<uint64_t, Page> beforeLies_;   // pages in the drive's cache: what lies below
+  std::optional<uint64_t> sizeBeforeLies_;
   std::set<uint64_t> unreadable_;
   uint64_t platterSize_ = 0;
   uint64_t generation_ = 0;

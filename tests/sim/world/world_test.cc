@@ -1,5 +1,8 @@
 #include "tests/sim/world/world.h"
 
+#include "tests/sim/world/memory_kv.h"
+#include "tests/sim/world/sim_file.h"
+
 #include <gtest/gtest.h>
 
 namespace dfs {
@@ -66,6 +69,115 @@ TEST(SimDisk, ANameIsDurableOnlyWithItsDirectory) {
     lost = lost || world.machine("m").disk.files().empty();
   }
   EXPECT_TRUE(lost);
+}
+
+class SimDiskFlushes : public testing::TestWithParam<uint64_t> {
+  // The file "f" has been synced with "old", in each of many pages.
+ protected:
+  static constexpr size_t kPages = 32;
+
+  SimDiskFlushes() {
+    restart();
+    fill("old");
+    EXPECT_EQ(sync(), Errno::OK);
+    EXPECT_EQ(world.wait(process->env.disk.syncDirectory("")), Errno::OK);
+  }
+  ~SimDiskFlushes() noexcept override {}
+  void stop() {
+    file = nullptr;
+    process = nullptr;
+  }
+  void restart() {
+    stop();
+    process = world.machine("m").process("/data");
+    file = openFile(world, process->env, "f");
+  }
+  void fill(kj::StringPtr text) {
+    for (size_t page = 0; page < kPages; ++page)
+      world.wait(file->write(page * 4096, text.asBytes()));
+  }
+  size_t pagesWith(const char* text) {
+    auto bytes = readAll(world, *file);
+    size_t count = 0;
+    for (size_t page = 0; page < kPages; ++page) count += bytes.substr(page * 4096, 3) == text;
+    return count;
+  }
+  Errno sync() { return world.wait(file->sync()); }
+
+  SimWorld world{GetParam()};
+  SimDisk& disk = world.machine("m").disk;
+  decltype(world.machine("m").process("")) process;
+  kj::Own<DiskFile> file;
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, SimDiskFlushes, testing::Range<uint64_t>(0, 4));
+
+TEST_P(SimDiskFlushes, AFailedFlushLeavesCleanPagesThatARebootLoses) {
+  fill("new");
+  disk.failNextFlushes(1);
+  EXPECT_EQ(sync(), Errno::IO);
+  restart();
+  EXPECT_EQ(sync(), Errno::OK);
+  EXPECT_EQ(pagesWith("new"), kPages);
+  stop();
+  disk.dropCaches();
+  restart();
+  EXPECT_GT(pagesWith("old"), 0u);
+}
+
+TEST_P(SimDiskFlushes, AFailedWriteBackIsReportedOnceAndEvictionShowsIt) {
+  fill("new");
+  disk.failWriteBack();
+  restart();
+  EXPECT_EQ(sync(), Errno::IO);
+  EXPECT_EQ(sync(), Errno::OK);
+  world.wait(file->evictCleanPages());
+  EXPECT_GT(pagesWith("old"), 0u);
+}
+
+TEST_P(SimDiskFlushes, PagesThatAreWrittenAgainAfterAFailureAreDurable) {
+  fill("new");
+  disk.failNextFlushes(1);
+  EXPECT_EQ(sync(), Errno::IO);
+  fill("new");
+  stop();
+  disk.dropCaches();
+  restart();
+  EXPECT_EQ(pagesWith("new"), kPages);
+}
+
+TEST_P(SimDiskFlushes, AFailedCommitThrows) {
+  auto kv = world.wait(process->env.disk.openKv("kv"));
+  disk.failNextFlushes(1);
+  EXPECT_ANY_THROW(world.wait(kv->commit()));
+}
+
+TEST_P(SimDiskFlushes, ALyingDriveLosesConfirmedFlushesOnlyWithItsPower) {
+  auto kv = world.wait(process->env.disk.openKv("kv"));
+  disk.setLiesAboutFlushes(true);
+  fill("new");
+  EXPECT_EQ(sync(), Errno::OK);
+  openFile(world, process->env, "g");
+  EXPECT_EQ(world.wait(process->env.disk.syncDirectory("")), Errno::OK);
+  kv->put(KvTable{}, "key"_kj.asBytes(), "value"_kj.asBytes());
+  EXPECT_EQ(world.wait(kv->commit()), Errno::OK);
+  world.wait(file->evictCleanPages());
+  EXPECT_EQ(pagesWith("new"), kPages);
+
+  auto lossesInCuts = [&]() {
+    std::set<std::string> losses;
+    for (int cut = 0; cut < 40; ++cut) {
+      auto left = disk.copy();
+      kj::byte first = 0;
+      left.files.at("/data/f")->read(0, {&first, 1});
+      if (first == 'o') losses.insert("bytes");
+      if (!left.files.contains("/data/g")) losses.insert("name");
+      if (left.kvs.at("/data/kv")->durable.empty()) losses.insert("commit");
+    }
+    return losses.size();
+  };
+  EXPECT_EQ(lossesInCuts(), 3u);
+  disk.setLiesAboutFlushes(false);
+  EXPECT_EQ(lossesInCuts(), 0u);
 }
 
 TEST(SimDisk, AFullDiskRefusesAndFreesByRemoval) {
