@@ -15,7 +15,7 @@ if(NOT DEFINED CMAKE_C_COMPILER AND NOT DEFINED ENV{CC})
   endif()
 endif()
 
-project(dfs VERSION 0.11.0 LANGUAGES C CXX)
+project(dfs VERSION 0.12.0 LANGUAGES C CXX)
 
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   message(FATAL_ERROR "DFS is built with clang: g++ compiles C++20 coroutines wrongly (12) or not at all (14). "

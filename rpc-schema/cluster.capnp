@@ -28,7 +28,7 @@ interface Registry {
   register @0 (node :T.Node, cluster :T.Uuid, space :Space, since :UInt64, control :NodeControl,
                diskSaw :List(UInt64), untouched :Bool,
                version :UInt32, heard :T.Moment, holds :List(UInt32), revoked :List(T.Uuid),
-               fragments :List(HeldFragments))
+               fragments :List(HeldFragments), comparesLate :Bool)
       -> (err :T.Errno, id :UInt32, registration :Registration, cluster :T.Uuid, why :Text,
           version :UInt32, moment :T.Moment);
   # Each start of a daemon, and each new connection. A store that belongs to no cluster yet has a
@@ -43,6 +43,7 @@ interface Registry {
   # holds: the chains of which it has blocks (H6). Absent: an older daemon, which sends no Report either.
   # revoked: every machine that it knows to be revoked (A12).
   # fragments: every position of which it has any. Absent: an older daemon, which knows no cold blocks.
+  # comparesLate: it knows what a latecomer has to do (C17).
   view @1 (known :UInt64, acceptsDelta :Bool, base :UInt64, node :UInt32) -> (err :T.Errno, view :T.View);
   # Answered when newer than `known`; at once for 0, and then perhaps as a delta from `base`. node: who asks, for View.stripes.
   newStore @2 (name :Text, host :Text, word :Text) -> (err :T.Errno);
@@ -90,7 +91,8 @@ struct Space {
 
 interface Registration {
   beat @0 (sequence :UInt64, viewInstalled :UInt64, viewSettled :UInt64, space :Space,
-           synced :List(SyncedChain), broken :Text, bad :List(BadBlock), report :Report, activity :Activity)
+           synced :List(SyncedChain), broken :Text, bad :List(BadBlock), report :Report, activity :Activity,
+           compared :List(SyncedChain))
       -> (err :T.Errno, leaseMs :UInt32, view :UInt64, index :UInt64, activeMs :UInt64);
   # Every 200 ms. The daemon counts its right to serve from when it sent the one that was answered
   # (C4). viewSettled: the newest view at which every session that had ended by then has no
@@ -99,6 +101,7 @@ interface Registration {
   # bad: blocks whose copy here does not match its sums, at most 1024; absent: as told last
   # in this registration, or none.
   # report: once a second; absent: as told last.
+  # compared: chains of which it is the latecomer of that epoch, and has set aside all that differs (C17).
   # STALE: register anew.
   enum Activity {
     busy @0;      # or an older daemon
@@ -133,7 +136,10 @@ interface Registration {
     fragments @24 :List(HeldFragments);  # with `held`, which does not count them
     stripes @25 :List(StripeReport);     # of all chains of which it is the head; absent: as told last
     badFragments @26 :UInt32;     # that fail their checksums here; they are not among the beat's `bad`
+    setAside @27 :BlockSample;    # blocks of which it keeps another version than their chain's (C17)
+    rolledBack @28 :BlockSample;  # blocks that it serves, whose last update a start has discarded although it may have been synced
   }
+  struct BlockSample { count @0 :UInt64; first @1 :List(UInt64); }
   struct Traffic {
     # Client requests since the daemon started. A write counts only at the head of its chain.
     clockMs @0 :UInt64;           # the daemon's monotonic clock when it read the counters

@@ -260,4 +260,19 @@ interface StoreAdmin {
   reconcile @6 (block :UInt64) -> (err :T.Errno);
   # To the head: it compares the block with its fragments now, and repairs or deletes them (Z7, Z8). CORRUPT: a part of the block is lost.
   # AGAIN: something remains to be done. WRONG_EPOCH: this is not the head.
+
+  setAside @7 (after :SetAsideVersion) -> (versions :List(SetAsideVersion));
+  # The next ones in order of block, epoch, version and kind. Empty: the end. Older daemons do not know these three calls.
+  readSetAside @8 (version :SetAsideVersion, offset :UInt32, bytes :UInt32) -> (err :T.Errno, data :Data, lost :Data);
+  # At most kReadBytesMax; shorter at its end. lost: a bitmap of the block's units that are unreadable, and come as zeros. NO_BLOCK, CORRUPT.
+  dropSetAside @9 (versions :List(SetAsideVersion)) -> (err :T.Errno);
+  # Durably. Absent ones count as dropped.
+}
+
+struct SetAsideVersion {
+  # A version of a block that its chain does not have, and that may have been synced (C17).
+  block @0 :UInt64;
+  epoch @1 :UInt64;
+  version @2 :UInt64;
+  isRolledBack @3 :Bool;  # its bytes are gone: a start has discarded it, and the block fell back to `epoch` and `version`
 }

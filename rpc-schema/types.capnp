@@ -219,7 +219,11 @@ struct Chain {
   # Order: serving ones first, head first; then at most one syncing; then the others.
   poolClass @4 :StorageClass;  # its pool (J2); both are ignored below format 15
   poolReplicas @5 :UInt8;
+  latecomers @6 :List(Latecomer);  # ignored below format 17
 }
+
+struct Latecomer { node @0 :UInt32; epoch @1 :UInt64; }
+# As in common/cluster/view.h.
 
 struct ErasureCode { data @0 :UInt8; parity @1 :UInt8; }
 # As in common/base/erasure_code.h.

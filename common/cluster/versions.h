@@ -14,7 +14,7 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 16;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 17;  // nameserver/meta/upgrade.cc has what each is
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
@@ -57,6 +57,7 @@ enum class Feature : uint8_t {
   EXPIRY_PACED_BY_DEPTH,
   STORAGE_CLASSES,  // and policies
   COLD_DATA,
+  OUTAGE_RECORDS,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -99,6 +100,8 @@ constexpr uint32_t firstFormatWith(Feature feature) {
       return 15;
     case Feature::COLD_DATA:
       return 16;
+    case Feature::OUTAGE_RECORDS:
+      return 17;
   }
   return UINT32_MAX;
 }

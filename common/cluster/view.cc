@@ -20,6 +20,11 @@ const Stripe* ChainInfo::stripe(ErasureCode code) const {
   return found == stripes.end() ? nullptr : &*found;
 }
 
+const Latecomer* ChainInfo::latecomer(NodeId node) const {
+  auto found = std::ranges::find(latecomers, node, &Latecomer::node);
+  return found == latecomers.end() ? nullptr : &*found;
+}
+
 size_t ChainInfo::servingCount() const {
   return std::ranges::count(members, MemberState::SERVING, &ChainMember::state);
 }
@@ -84,6 +89,8 @@ ChainInfo fromWire(schema::Chain::Reader r) {
   for (auto m : r.getMembers()) {
     chain.members.push_back({NodeId(m.getNode()), m.getState(), m.getServedFrom()});
   }
+  for (auto late : r.getLatecomers())
+    chain.latecomers.push_back({NodeId(late.getNode()), late.getEpoch()});
   return chain;
 }
 
@@ -98,6 +105,12 @@ void toWire(const ChainInfo& chain, schema::Chain::Builder b) {
     members[i].setNode(static_cast<uint32_t>(chain.members[i].node.value));
     members[i].setState(chain.members[i].state);
     members[i].setServedFrom(chain.members[i].servedFrom);
+  }
+  if (chain.latecomers.empty()) return;
+  auto latecomers = b.initLatecomers(static_cast<uint32_t>(chain.latecomers.size()));
+  for (uint32_t i = 0; i < latecomers.size(); ++i) {
+    latecomers[i].setNode(static_cast<uint32_t>(chain.latecomers[i].node.value));
+    latecomers[i].setEpoch(chain.latecomers[i].epoch);
   }
 }
 

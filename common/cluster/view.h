@@ -36,6 +36,14 @@ struct ChainMember {
   bool operator==(const ChainMember&) const = default;
 };
 
+struct Latecomer {
+  // A store that served a chain last, and was absent when a member that had lost power resumed it
+  // alone (C17). It may have the only copy of synced data, and need not be a member any more.
+  NodeId node;
+  uint64_t epoch = 0;  // the first in which the chain served without it
+  bool operator==(const Latecomer&) const = default;
+};
+
 struct ChainInfo {
   ChainId id;
   uint64_t epoch = 0;
@@ -44,9 +52,11 @@ struct ChainInfo {
       members;  // serving first, head first; then at most one syncing; then others
   PoolId pool = {};
   std::vector<Stripe> stripes = {};  // one for each code; known only to the leader and to `members`
+  std::vector<Latecomer> latecomers = {};  // until they have compared their blocks with the chain's
   bool operator==(const ChainInfo&) const = default;
 
-  const Stripe* stripe(ErasureCode code) const;  // null: none
+  const Stripe* stripe(ErasureCode code) const;   // null: none
+  const Latecomer* latecomer(NodeId node) const;  // null: it is none
   size_t servingCount() const;
   bool isReadOnly() const;         // a member that does not serve counts as up to date (C13)
   kj::Maybe<NodeId> head() const;  // the first serving one

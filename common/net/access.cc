@@ -83,8 +83,8 @@ class MethodTable {
         servers, {"apply", "install", "inventory", "remove", "fetch", "synced", "reserve",
                   "applySmall", "applyUpdates", "summary"});
     add<schema::StoreAdmin>(members, {"status"});
-    add<schema::StoreAdmin>(servers, {"blocks", "verify", "fragments"});
-    add<schema::StoreAdmin>(commands, {"scrub", "mend", "reconcile"});
+    add<schema::StoreAdmin>(servers, {"blocks", "verify", "fragments", "setAside"});
+    add<schema::StoreAdmin>(commands, {"scrub", "mend", "reconcile", "readSetAside", "dropSetAside"});
 
     // Dialers offer these to the name server that they have authenticated.
     add<schema::Callback>(servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover",

@@ -25,6 +25,7 @@
 //  15: records the classes of stores and the pools of chains, and may have storage policies. A program that does not know of these would
 //      give every chain the same replica count.
 //  16: may have cold rules, and stripes in its chains. A program that does not know of these would not find the fragments of cold blocks.
+//  17: records the latecomers of chains (C17). A program that does not know of them would overwrite their replicas.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 
