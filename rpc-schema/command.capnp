@@ -396,6 +396,7 @@ struct PutChains {
   losesData @2 :Bool;        # older bytes may serve from now on, so all data versions change (V13). Ignored below format 13
   useClasses @3 :Bool;       # from now on (J2), and `chains` may be empty. Ignored below format 15
   stripes @4 :List(T.Stripe);  # all that `chains` have from now on. Ignored below format 16
+  latecomers @5 :List(T.Latecomer);  # likewise. Ignored below format 17
 }
 
 struct BeginTerm { term @0 :UInt64; name @1 :UInt64; graceSec @2 :UInt32; }

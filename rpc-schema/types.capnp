@@ -219,11 +219,10 @@ struct Chain {
   # Order: serving ones first, head first; then at most one syncing; then the others.
   poolClass @4 :StorageClass;  # its pool (J2); both are ignored below format 15
   poolReplicas @5 :UInt8;
-  latecomers @6 :List(Latecomer);  # ignored below format 17
 }
 
-struct Latecomer { node @0 :UInt32; epoch @1 :UInt64; }
-# As in common/cluster/view.h.
+struct Latecomer { chain @0 :UInt32; node @1 :UInt32; epoch @2 :UInt64; }
+# As in common/cluster/view.h. It is a part of its chain's record, and travels beside it as a Stripe does.
 
 struct ErasureCode { data @0 :UInt8; parity @1 :UInt8; }
 # As in common/base/erasure_code.h.
@@ -300,5 +299,6 @@ struct View {
   removedNodes @7 :List(UInt32);
   endedSessions @8 :List(UInt64);
   format @9 :UInt32;            # of the metadata, also in a delta; 0: below 9
-  stripes @10 :List(Stripe);    # only for a store: all stripes of those of `chains` of which it is a member
+  stripes @10 :List(Stripe);    # only for a store: all stripes of those of `chains` of which it is a member or a latecomer
+  latecomers @11 :List(Latecomer);  # likewise
 }

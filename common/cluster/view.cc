@@ -89,8 +89,6 @@ ChainInfo fromWire(schema::Chain::Reader r) {
   for (auto m : r.getMembers()) {
     chain.members.push_back({NodeId(m.getNode()), m.getState(), m.getServedFrom()});
   }
-  for (auto late : r.getLatecomers())
-    chain.latecomers.push_back({NodeId(late.getNode()), late.getEpoch()});
   return chain;
 }
 
@@ -105,12 +103,6 @@ void toWire(const ChainInfo& chain, schema::Chain::Builder b) {
     members[i].setNode(static_cast<uint32_t>(chain.members[i].node.value));
     members[i].setState(chain.members[i].state);
     members[i].setServedFrom(chain.members[i].servedFrom);
-  }
-  if (chain.latecomers.empty()) return;
-  auto latecomers = b.initLatecomers(static_cast<uint32_t>(chain.latecomers.size()));
-  for (uint32_t i = 0; i < latecomers.size(); ++i) {
-    latecomers[i].setNode(static_cast<uint32_t>(chain.latecomers[i].node.value));
-    latecomers[i].setEpoch(chain.latecomers[i].epoch);
   }
 }
 
@@ -178,6 +170,11 @@ void update(View& view, schema::View::Reader r) {
     auto stripe = fromWire(s);
     KJ_REQUIRE(chain != view.chains.end() && stripe.isValid(), "a malformed stripe", s.getChain());
     chain->second.stripes.push_back(kj::mv(stripe));
+  }
+  for (auto late : r.getLatecomers()) {
+    auto chain = view.chains.find(ChainId(late.getChain()));
+    KJ_REQUIRE(chain != view.chains.end(), "a latecomer of no chain", late.getChain());
+    chain->second.latecomers.push_back({NodeId(late.getNode()), late.getEpoch()});
   }
   for (auto s : r.getSessions()) view.sessions.insert(SessionId(s));
   for (auto n : r.getRemovedNodes()) view.nodes.erase(NodeId(n));

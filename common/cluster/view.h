@@ -52,7 +52,7 @@ struct ChainInfo {
       members;  // serving first, head first; then at most one syncing; then others
   PoolId pool = {};
   std::vector<Stripe> stripes = {};  // one for each code; known only to the leader and to `members`
-  std::vector<Latecomer> latecomers = {};  // until they have compared their blocks with the chain's
+  std::vector<Latecomer> latecomers = {};  // known only to the leader, to `members` and to them
   bool operator==(const ChainInfo&) const = default;
 
   const Stripe* stripe(ErasureCode code) const;   // null: none
