@@ -66,6 +66,7 @@ Task<void> BackupShelf::verify(uint32_t cluster) {
     auto path = pathOf(name.text());
     auto opened = co_await disk_.open(path.c_str(), OpenMode::MUST_EXIST);
     if (!opened.ok()) continue;  // a newer one has replaced it
+    co_await (*opened)->evictCleanPages();  // it is the disk's copy that a restore will get
     bool intact = co_await backup_format::isIntact(kj::mv(*opened));
     if (intact) continue;
     KJ_LOG(ERROR, "a metadata backup is damaged", path);

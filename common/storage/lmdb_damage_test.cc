@@ -11,7 +11,9 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <kj/async-io.h>
+#include <linux/magic.h>
 #include <sys/mman.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <fstream>
@@ -229,6 +231,28 @@ TEST(LmdbDamage, NoDamageGivesAWrongAnswer) {
 
 TEST(LmdbDamage, PagesOfOlderVersionsAreCheckedByTheirForm) {
   sweepLmdbDamage(false);
+}
+
+TEST(LmdbDamage, Y12OpeningDiscardsWhatThePageCacheHas) {
+  TestFolder folder;
+  struct statfs system {};
+  ASSERT_EQ(statfs(folder.path.c_str(), &system), 0);
+  if (system.f_type == TMPFS_MAGIC) GTEST_SKIP() << "there is no disk below the page cache";
+  kj::AsyncIoContext io = kj::setupAsyncIo();
+  auto kv = openLmdbKv(folder.path.c_str()).wait(io.waitScope);
+  constexpr size_t kPages = 4096, kBytes = kPages * 4096;
+  kv->put(KvTable{}, "key"_kj.asBytes(), kj::StringPtr(std::string(kBytes, 'x').c_str()).asBytes());
+  ASSERT_EQ(kv->commit().wait(io.waitScope), Errno::OK);
+  kv = nullptr;
+  kv = openLmdbKv(folder.path.c_str()).wait(io.waitScope);
+
+  kj::AutoCloseFd file(open((folder.path + "/data.mdb").c_str(), O_RDONLY | O_CLOEXEC));
+  void* map = mmap(nullptr, kBytes, PROT_READ, MAP_SHARED, file, 0);
+  ASSERT_NE(map, MAP_FAILED);
+  KJ_DEFER(munmap(map, kBytes));
+  std::vector<unsigned char> resident(kBytes / getpagesize());
+  ASSERT_EQ(mincore(map, kBytes, resident.data()), 0);
+  EXPECT_LT(std::count(resident.begin(), resident.end(), 1), std::ssize(resident) / 2);
 }
 
 TEST(LmdbDamage, CommitsWhoseSumsAreMissingAreNoDamage) {

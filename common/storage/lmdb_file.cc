@@ -28,6 +28,11 @@ kj::AutoCloseFd openData(kj::StringPtr directory, kj::StringPtr name, bool readO
   KJ_REQUIRE(fd >= 0 || (error != ENOSPC && error != EDQUOT), "the disk is full: free some space",
              name);
   KJ_REQUIRE(fd >= 0, "a store on disk cannot be opened", strerror(error), name);
+  if (!readOnly) {
+    // As reload(), and before it is mapped: a commit that has failed may be whole in the page cache (Y12).
+    (void)fdatasync(fd);
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+  }
   return kj::AutoCloseFd(fd);
 }
 

@@ -137,7 +137,9 @@ Task<void> installSnapshot(Env& env, ReplicatorOptions options) {
   if (keepsLog) opened = co_await env.disk.open(kAcceptedDatabaseName, OpenMode::MUST_EXIST);
   if (opened.err() == Errno::NO_ENT) co_return;
   requireDone(opened.err(), "open");
-  auto err = co_await env.disk.removeKv("store");
+  auto err = co_await env.disk.syncDirectory("");  // whoever has accepted it may have failed to
+  requireDone(err, "accept");
+  err = co_await env.disk.removeKv("store");
   requireDone(err, "make room for");
   auto kv = co_await env.disk.openKv("store");
   auto position = co_await readSnapshot(**opened, kv.get());

@@ -9,6 +9,7 @@
 
 #include "common/host/file_write.h"
 #include "common/storage/damaged_file.h"
+#include "common/storage/reload.h"
 #include "nameserver/raft/log_names.h"
 #include "nameserver/raft/raft_log.h"
 
@@ -156,7 +157,7 @@ Task<kj::Maybe<kj::Own<RaftLog>>> RaftLog::open(Env& env, RaftLogOptions options
       scan.number = numbers[i - 1] + 1;
       scan.damaged(0, "the file is missing", appliedIndex);
     }
-    auto opened = co_await disk.open(segmentName(numbers[i]), OpenMode::MUST_EXIST);
+    auto opened = co_await openReloaded(disk, segmentName(numbers[i]));
     if (opened.err() == Errno::IO) scan.damaged(0, "the file cannot be opened", appliedIndex);
     KJ_REQUIRE(opened.ok(), "cannot open the log", numbers[i], nameOf(opened.err()));
     Segment segment{};
@@ -192,9 +193,11 @@ Task<kj::Maybe<kj::Own<RaftLog>>> RaftLog::open(Env& env, RaftLogOptions options
     auto wrote = co_await last.file->write(scan.tail, zeros);
     KJ_REQUIRE(wrote == Errno::OK, "cannot write the log", nameOf(wrote));
   }
-  // Records that a killed process had written and not synced are part of the log now.
+  // With it, what a killed process had written and named, and not synced.
   auto synced = log->syncLast();
   co_await kj::mv(synced);
+  auto named = co_await disk.syncDirectory(kLogDirectory);
+  KJ_REQUIRE(named == Errno::OK, "cannot sync the log's directory", nameOf(named));
   log->written_ = log->nextSequence_ - 1;
   log->writtenIndex_ = log->lastIndex();
   log->noteSynced(log->written_, log->writtenIndex_);

@@ -1,6 +1,7 @@
 #include "nameserver/raft/raft_log.h"
 
 #include "common/storage/damaged_file.h"
+#include "common/storage/reload.h"
 #include "nameserver/raft/log_names.h"
 
 #include <kj/debug.h>
@@ -380,7 +381,9 @@ Task<void> RaftLog::prepare() {
     auto file = kj::mv(*opened);
     // What it has of space it keeps.
     auto err = Errno::OK;
-    if (file->size() > options_.segmentBytes) err = co_await file->truncate(options_.segmentBytes);
+    if (held) err = co_await reload(*file);
+    if (err == Errno::OK && file->size() > options_.segmentBytes)
+      err = co_await file->truncate(options_.segmentBytes);
     if (err == Errno::OK) err = co_await file->allocate(0, options_.segmentBytes);
     auto zeros = kj::heapArray<kj::byte>(kj::min(kZeroChunk, size_t(options_.segmentBytes)));
     memset(zeros.begin(), 0, zeros.size());

@@ -288,6 +288,45 @@ TEST(RaftLog, AfterAFailedSyncNothingIsAppendedAnyMore) {
   EXPECT_THROW(w.world.wait(w.append(2, 10, 7)), kj::Exception);
 }
 
+TEST(RaftLog, Y12AFailedFlushAtAnyStepLeavesNothingThatARebootTakes) {
+  LogWorld w(8);
+  auto& disk = w.machine.disk;
+  w.create();
+  w.open(0);
+  uint64_t promised = 1;
+  std::vector<std::pair<SimDisk::Copy, uint64_t>> failures;
+  disk.onStep([&]() { failures.emplace_back(disk.copyAfterFailedFlush(), promised); });
+  for (uint64_t i = 2; i <= 30; ++i) {
+    auto entries = kj::arr(LogEntry{2, RecordType::COMMAND, LogWorld::bytes(200 * i, int(i))});
+    ASSERT_EQ(w.world.wait(w.log->append(kj::mv(entries), i % 3 == 0)), Errno::OK);
+    if (i % 3 == 0) promised = i;
+    w.world.wait(kj::Promise<void>(w.log->makeRoom()));
+  }
+  disk.onStep(nullptr);
+  for (auto& [image, synced] : failures) {
+    w.close();
+    disk.putBack(image);
+    w.open(synced);
+    ASSERT_EQ(w.world.wait(w.append(3, 100, 7)), Errno::OK);
+    auto last = w.log->lastIndex();
+    w.close();
+    disk.dropCaches();
+    w.open(last);
+    for (uint64_t i = 2; i < last; ++i) ASSERT_EQ(w.read(i).body[0], kj::byte(i));
+  }
+}
+
+TEST(RaftLog, Y9AKilledProcessLosesNothingThatWasOnlyWritten) {
+  LogWorld w(9);
+  w.create();
+  w.open(0);
+  auto entries = kj::arr(LogEntry{2, RecordType::COMMAND, LogWorld::bytes(100, 7)});
+  ASSERT_EQ(w.world.wait(w.log->append(kj::mv(entries), false)), Errno::OK);
+  w.close();
+  w.open(0);
+  EXPECT_EQ(w.log->lastIndex(), 2u);
+}
+
 TEST(RaftLog, AppendsDuringASyncShareTheNextOne) {
   LogWorld w(6);
   w.create();

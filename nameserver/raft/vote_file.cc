@@ -3,6 +3,7 @@
 #include "common/base/checksum.h"
 #include "common/storage/ballast.h"
 #include "common/storage/damaged_file.h"
+#include "common/storage/reload.h"
 #include "nameserver/raft/log_names.h"
 
 #include <kj/debug.h>
@@ -40,7 +41,7 @@ Task<void> VoteFile::create(Disk& disk, Vote vote) {
 }
 
 Task<kj::Maybe<kj::Own<VoteFile>>> VoteFile::open(Disk& disk) {
-  auto opened = co_await disk.open(kName, OpenMode::MUST_EXIST);
+  auto opened = co_await openReloaded(disk, kName);
   if (!opened.ok()) {
     KJ_REQUIRE(opened.err() == Errno::NO_ENT, "cannot open the file of term and vote",
                nameOf(opened.err()));

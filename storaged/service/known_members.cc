@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "common/net/address.h"
+#include "common/storage/reload.h"
 #include "common/text/split.h"
 
 namespace dfs {
@@ -13,7 +14,7 @@ constexpr const char* kKnownMembersFile = "nameservers";
 
 Task<std::vector<std::string>> readKnownMembers(Env* env) {
   std::string text(kConfigurationBytesMax, '\0');
-  auto opened = co_await env->disk.open(kKnownMembersFile, OpenMode::MUST_EXIST);
+  auto opened = co_await openReloaded(env->disk, kKnownMembersFile);
   if (!opened.ok()) co_return std::vector<std::string>();
   auto got = co_await (*opened)->read(0, kj::arrayPtr(text.data(), text.size()).asBytes());
   if (!got.ok())

@@ -1,6 +1,7 @@
 #include "storaged/service/last_moment.h"
 
 #include "common/base/checksum.h"
+#include "common/storage/reload.h"
 
 namespace dfs {
 namespace {
@@ -26,7 +27,7 @@ struct Encoded {
 }  // namespace
 
 Task<Moment> readMoment(Env* env) {
-  auto opened = co_await env->disk.open(kMomentFile, OpenMode::MUST_EXIST);
+  auto opened = co_await openReloaded(env->disk, kMomentFile);
   if (!opened.ok()) co_return Moment();
   Encoded e{};
   auto n = co_await (*opened)->read(0, e.all());

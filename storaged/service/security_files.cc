@@ -1,6 +1,7 @@
 #include "storaged/service/security_files.h"
 
 #include "common/net/trust.h"
+#include "common/storage/reload.h"
 #include "storaged/block/security_format.h"
 
 namespace dfs {
@@ -11,7 +12,7 @@ Task<void> SecurityFiles::load() {
   auto closed = co_await env_.disk.open(kClosedFile, OpenMode::MUST_EXIST);
   closed_ = closed.ok();
   if (closed_) trust->close();
-  auto opened = co_await env_.disk.open(kRevokedFile, OpenMode::MUST_EXIST);
+  auto opened = co_await openReloaded(env_.disk, kRevokedFile);
   if (!opened.ok()) co_return;
   std::string bytes(kj::min((*opened)->size(), kRevokedFileBytesMax), '\0');
   auto got = co_await (*opened)->read(0, kj::arrayPtr(bytes.data(), bytes.size()).asBytes());

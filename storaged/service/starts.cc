@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "common/storage/ballast.h"
+#include "common/storage/reload.h"
 #include "storaged/block/block_store.h"
 
 #include <kj/debug.h>
@@ -35,7 +36,7 @@ Task<Errno> putOne(Env* env, const char* name, Record record) {
 Task<Record> getOne(Env* env, const char* name) {
   // Zeros if it is missing or unreadable.
   Record record;
-  auto opened = co_await env->disk.open(name, OpenMode::MUST_EXIST);
+  auto opened = co_await openReloaded(env->disk, name);
   if (opened.err() == Errno::NO_ENT) co_return record;
   KJ_REQUIRE(opened.ok() || opened.err() == Errno::IO, "cannot open the file", name, opened.err());
   Outcome<size_t> got = Errno::IO;

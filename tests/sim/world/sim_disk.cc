@@ -103,7 +103,23 @@ SimDisk::Copy SimDisk::copy() {
   return left;
 }
 
+SimDisk::Copy SimDisk::copyAfterFailedFlush() {
+  Copy left{{}, {}, memory_};
+  for (auto& [name, file] : names_) {
+    auto& own = left.files[name] = std::make_shared<SimFile>(*file);
+    if (!own->isDirty() || random_.chance(25)) continue;
+    own->failWriteBack(random_);
+    own->hasUnreportedError = random_.chance(50);
+  }
+  for (auto& [name, kv] : kvs_) {
+    left.kvs[name] = std::make_shared<MemoryKvState>(*kv);
+    left.kvs[name]->open = false;
+  }
+  return left;
+}
+
 void SimDisk::putBack(const Copy& copy) {
+  if (copy.memory) memory_ = *copy.memory;
   // Copied, so that it can be put back again.
   std::map<SimFile*, std::shared_ptr<SimFile>> done;
   names_.clear();

@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -43,14 +44,22 @@ class SimDisk {
   // A clean reboot: dirty pages are written, and the machine's memory is lost. REQUIRES: as powerCut().
   void evictCleanPages();  // at any time: pages whose write-back has failed show their old bytes
 
+  struct Since {
+    uint64_t since;
+    uint64_t sequence;
+    SinceCell::Synced synced = {};
+  };
   struct Copy {
     std::map<std::string, std::shared_ptr<SimFile>> files;  // by path; directories end in '/'
     std::map<std::string, std::shared_ptr<MemoryKvState>> kvs;
+    std::optional<std::map<Uuid, Since>> memory;
   };
   Copy copy();
   // What a power cut would leave now: a snapshot. Processes may run.
+  Copy copyAfterFailedFlush();
+  // What a kill would leave if write-back failed now, with page cache and memory. Each file's error is used up or not, by chance.
   void putBack(const Copy& copy);
-  // The disk is as it was then; what the machine has in its memory stays (Y8). REQUIRES: as powerCut().
+  // The disk is as it was then; unless the copy has it, the machine's memory stays (Y8). REQUIRES: as powerCut().
   void putBack(const std::string& path, const SimFile& file);  // only that file of a copy
 
   void onStep(std::function<void()> hook) { onStep_ = kj::mv(hook); }
@@ -104,11 +113,6 @@ class SimDisk {
   friend class SimSinceCell;
 
   struct Op;  // an operation under way: applied in part if its process is killed meanwhile
-  struct Since {
-    uint64_t since;
-    uint64_t sequence;
-    SinceCell::Synced synced = {};
-  };
   using Names = std::map<std::string, std::shared_ptr<SimFile>>;
 
   kj::Promise<void> delay();
