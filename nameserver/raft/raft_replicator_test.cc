@@ -122,7 +122,7 @@ TEST(RaftReplicator, OfWhatIsToBeDurableSoonAPowerCutTakesOnlyTheEndAndAKillNoth
 TEST(RaftReplicator, WhatIsToBeDurableSoonWaitsForNoSyncAndIsThereWithinSeconds) {
   ReplicatorWorld w(5);
   auto ns = w.start();
-  w.world.pass(3000);
+  w.world.pass(3500);  // between two periodic commits
   auto before = w.machine.disk.syncCount();
   for (uint64_t n = 1; n <= 20; ++n) w.world.wait(ns->propose(n, false, Durable::SOON));
   EXPECT_EQ(w.machine.disk.syncCount(), before);
