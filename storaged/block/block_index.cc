@@ -9,6 +9,7 @@ constexpr const char* kMetaKey = "meta";
 constexpr const char* kSurveyKey = "survey";
 constexpr const char* kUsageKey = "usage";
 constexpr const char* kSpaceKey = "space";
+constexpr const char* kRollbacksKey = "rollbacks";
 constexpr const char* kUnconvertedKey = "unconverted";
 constexpr size_t kUnrestorableSumsMax = 4096;
 constexpr uint32_t kBlocksCountedAtOnce = 4;
@@ -25,6 +26,10 @@ kj::Maybe<Meta> BlockIndex::load() {
     held_ = kj::mv(usage.held);
     countedBelow_ = meta.countedBelow;
   }
+  auto rollbacks =
+      kv_.get(kMetaTable, bytesOf(kRollbacksKey)).map(decodeRollbacks).orDefault(Rollbacks());
+  logHasSyncRecords_ = rollbacks.log == meta.log;
+  rolledBack_ = kj::mv(rollbacks.blocks);
   if (hasTree()) {
     space = decodeSpaceState(KJ_ASSERT_NONNULL(kv_.get(kMetaTable, bytesOf(kSpaceKey))));
     unconverted_ =
@@ -88,8 +93,19 @@ kj::Promise<Errno> BlockIndex::commit(Meta meta) {
   kv_.put(kMetaTable, bytesOf(kSurveyKey), bytesOf(encode(Survey{blockCount_, ends, uncertain()})));
   kv_.put(kMetaTable, bytesOf(kUsageKey),
           bytesOf(encode(keepsUsage ? Usage{meta.log, held_} : Usage())));
+  kv_.put(kMetaTable, bytesOf(kRollbacksKey), bytesOf(encode(Rollbacks{meta.log, rolledBack_})));
   dirty_ = false;
   return kv_.commit();
+}
+
+void BlockIndex::noteRolledBack(BlockId block) {
+  if (isFragmentKey(block)) return;
+  auto found = peek(block);
+  KJ_IF_MAYBE(record, found) rolledBack_[block] = record->at;
+}
+
+void BlockIndex::forgetRolledBack(const std::vector<BlockId>& blocks) {
+  for (auto block : blocks) dirty_ = rolledBack_.erase(block) != 0 || dirty_;
 }
 
 kj::Promise<void> BlockIndex::prefetch(BlockId first, uint32_t blocks) {

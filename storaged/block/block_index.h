@@ -68,6 +68,11 @@ class BlockIndex {
   void beginConversion();  // as in IndexKv
   uint64_t blocksToConvert() const { return hasTree() ? unconverted_ : blockCount_; }
 
+  bool logHasSyncRecords() const { return logHasSyncRecords_; }  // the one that load() has named
+  const RolledBackBlocks& rolledBack() const { return rolledBack_; }
+  void noteRolledBack(BlockId block);  // to what it is now; these three are as in BlockStore
+  void forgetRolledBack(const std::vector<BlockId>& blocks);
+
   uint64_t blockCount() const { return blockCount_; }
   std::vector<BlockId> uncertain() const { return {uncertain_.begin(), uncertain_.end()}; }
   kj::Maybe<ChainBytes> held() const;  // null until countMore() has returned false
@@ -96,6 +101,8 @@ class BlockIndex {
   std::set<uint64_t> unrestorableSums_;  // by their checksums
   std::vector<uint64_t> abandonedSlots_;
   std::set<BlockId> uncertain_;
+  RolledBackBlocks rolledBack_;
+  bool logHasSyncRecords_ = false;
   ChainBytes held_;
   BlockId countedBelow_{1};  // as in Meta
 };

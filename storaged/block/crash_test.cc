@@ -298,6 +298,23 @@ TEST(StoreCrash, ABadSectorAtTheEndOfTheLogIsWrittenAnew) {
   EXPECT_EQ(w.all(kBlock), text);
 }
 
+TEST(StoreCrash, Y12AFailedWriteBackThatNobodyHasHeardOfChangesTheSince) {
+  for (const char* directory : {"/segments/", "/intents/"}) {
+    World w(1);
+    auto since = w.store->since();
+    ASSERT_EQ(w.apply(kBlock, 1, 0, "synced"), Errno::OK);
+    ASSERT_EQ(w.sync(), Errno::OK);
+    for (uint64_t v = 2; v < 30; ++v)
+      ASSERT_EQ(w.apply(kBlock, v, v * 32 * kUnitBytes, std::string(100'000, 'x')), Errno::OK);
+    w.machine().disk.failWriteBack(directory);
+    w.kill();
+    w.open();
+    EXPECT_NE(w.store->since(), since) << directory;
+    w.machine().disk.evictCleanPages();
+    EXPECT_EQ(w.all(kBlock).substr(0, 6), "synced");
+  }
+}
+
 TEST(StoreCrash, AnIndexThatWasLostIsNotTakenForANewOne) {
   World w(14);
   ASSERT_EQ(w.apply(kBlock, 1, 0, "text"), Errno::OK);

@@ -196,6 +196,23 @@ Usage decodeUsage(Bytes bytes) {
   return usage;
 }
 
+std::string encode(const Rollbacks& rollbacks) {
+  Encoder w;
+  w.put(rollbacks.log);
+  for (const auto& [block, at] : rollbacks.blocks) w.put(block.value).put(at.epoch).put(at.version);
+  return w.finish();
+}
+
+Rollbacks decodeRollbacks(Bytes bytes) {
+  Decoder r(bytes);
+  Rollbacks rollbacks{r.get<uint64_t>(), {}};
+  while (!r.atEnd()) {
+    BlockId block(r.get<uint64_t>());
+    rollbacks.blocks[block] = {r.get<uint64_t>(), r.get<uint64_t>()};
+  }
+  return rollbacks;
+}
+
 std::string encode(const SpaceState& state) {
   Encoder w;
   w.put(state.isClosed).put(state.sweepsDue);

@@ -24,7 +24,7 @@ inline constexpr KvTable kRecordTable{0};  // block -> BlockRecord
 inline constexpr KvTable kSumTable{
     1};  // block, group of kUnitsPerGroup units -> their sums; up to format 4
 inline constexpr KvTable kMetaTable{
-    2};  // "meta" -> Meta, "survey" -> Survey, "usage" -> Usage, "space" -> SpaceState
+    2};  // "meta" -> Meta, "survey" -> Survey, "usage" -> Usage, "space" -> SpaceState, "rollbacks" -> Rollbacks
 inline constexpr KvTable kCountTable{3};   // slot of sharing blocks -> UnitCounts
 inline constexpr KvTable kUserTable{4};    // such a slot, block with units in it -> nothing
 inline constexpr KvTable kFreeTable{
@@ -107,6 +107,12 @@ struct Usage {
   ChainBytes held;
 };
 
+using RolledBackBlocks = std::map<BlockId, BlockVersion>;
+struct Rollbacks {
+  uint64_t log = 0;  // equal to Meta::log unless an older release, without SYNC records, has run
+  RolledBackBlocks blocks;
+};
+
 using SlotOwners = std::map<uint64_t, BlockId>;  // of a shared slot any block, or none
 
 struct SpaceState {
@@ -131,6 +137,8 @@ std::string encode(const Survey& survey);
 Survey decodeSurvey(Bytes bytes);
 std::string encode(const Usage& usage);
 Usage decodeUsage(Bytes bytes);
+std::string encode(const Rollbacks& rollbacks);
+Rollbacks decodeRollbacks(Bytes bytes);
 std::string encode(const SpaceState& state);
 SpaceState decodeSpaceState(Bytes bytes);
 std::string encodeSums(const std::vector<uint64_t>& sums);

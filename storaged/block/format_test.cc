@@ -180,6 +180,26 @@ TEST(Format, AnIntentHasTheseBytesAndComesBack) {
   EXPECT_EQ(hex(frame("body", logKey(1, 2))), "9dc7000e04000000b39ad301389bfe4d626f647900000000");
 }
 
+TEST(Format, ASyncRecordIsACommitThatMatchesNoVersion) {
+  Intent intent;
+  intent.sequence = 5;
+  intent.synced = 3;
+  intent.kind = Intent::Kind::SYNC;
+  intent.block = BlockId(6);
+  intent.covered = 4;
+  auto body = encode(intent);
+  EXPECT_EQ(hex(body),
+            "05000000000000000300000000000000030600000000000000ffffffffffffffff0400000000000000");
+  EXPECT_EQ(decodeIntent(bytesOf(body)).kind, Intent::Kind::SYNC);
+  EXPECT_EQ(encode(decodeIntent(bytesOf(body))), body);
+}
+
+TEST(Format, RollbacksHaveTheseBytesAndComeBack) {
+  auto bytes = encode(Rollbacks{7, {{BlockId(6), {2, 3}}}});
+  EXPECT_EQ(hex(bytes), "0700000000000000060000000000000002000000000000000300000000000000");
+  EXPECT_EQ(encode(decodeRollbacks(bytesOf(bytes))), bytes);
+}
+
 TEST(Format, NoDamageAndNoOtherLogPassesForARecord) {
   auto key = logKey(1, 1);
   auto bytes = frame("contents", key);

@@ -8,6 +8,8 @@ namespace dfs::block {
 namespace {
 
 constexpr size_t kFrameHeadBytes = 16;
+constexpr size_t kIntentHeadBytes = 25;
+constexpr uint64_t kSyncEpoch = UINT64_MAX;  // no block has it, so release 0.11.0 skips the record
 
 }  // namespace
 
@@ -52,9 +54,17 @@ kj::Maybe<Bytes> unframe(Bytes bytes, LogKey key) {
   return body;
 }
 
+kj::Maybe<Bytes> behindFrameHead(Bytes bytes, LogKey key) {
+  if (bytes.size() < kFrameHeadBytes || Decoder(bytes).get<uint32_t>() != key.tag) return nullptr;
+  return bytes.slice(kFrameHeadBytes, bytes.size());
+}
+
 std::string encode(const Intent& intent) {
   Encoder to;
-  to.put(intent.sequence).put(intent.synced).put(intent.kind).put(intent.block.value);
+  bool isSync = intent.kind == Intent::Kind::SYNC;
+  to.put(intent.sequence).put(intent.synced);
+  to.put(isSync ? Intent::Kind::COMMIT : intent.kind).put(intent.block.value);
+  if (isSync) to.put(kSyncEpoch).put(intent.covered);
   if (intent.kind == Intent::Kind::COMMIT)
     to.put(intent.record.at.epoch).put(intent.record.at.version);
   if (intent.kind == Intent::Kind::PUT) {
@@ -72,15 +82,35 @@ std::string encode(const Intent& intent) {
   return to.finish();
 }
 
-Intent decodeIntent(Bytes body) {
-  Decoder from(body);
+namespace {
+
+Intent getIntentHead(Decoder& from) {
   Intent intent;
   intent.sequence = from.get<uint64_t>();
   intent.synced = from.get<uint64_t>();
   intent.kind = from.get<Intent::Kind>();
   intent.block = BlockId(from.get<uint64_t>());
+  return intent;
+}
+
+}  // namespace
+
+std::optional<BlockId> blockOfPut(Bytes body) {
+  if (body.size() < kIntentHeadBytes) return std::nullopt;
+  Decoder from(body);
+  auto head = getIntentHead(from);
+  return head.kind == Intent::Kind::PUT ? std::optional(head.block) : std::nullopt;
+}
+
+Intent decodeIntent(Bytes body) {
+  Decoder from(body);
+  auto intent = getIntentHead(from);
   if (intent.kind == Intent::Kind::COMMIT)
     intent.record.at = {from.get<uint64_t>(), from.get<uint64_t>()};
+  if (intent.record.at.epoch == kSyncEpoch) {
+    intent.kind = Intent::Kind::SYNC;
+    intent.covered = std::exchange(intent.record.at, {}).version;
+  }
   if (intent.kind == Intent::Kind::PUT) {
     intent.record = getRecord(from);
     for (auto left = from.get<uint32_t>(); left > 0; --left)

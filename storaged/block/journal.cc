@@ -1,7 +1,5 @@
 #include "storaged/block/journal.h"
 
-#include <kj/vector.h>
-
 namespace dfs::block {
 
 void Journal::start(uint64_t sequence) {
@@ -47,7 +45,10 @@ kj::Promise<Errno> Journal::log(Intent& intent) {
 }
 
 void Journal::apply(Intent& intent, BlockSums before) {
+  auto blocksBefore = parts_.index.blockCount();
   auto dropped = parts_.index.apply(intent, kj::mv(before));
+  bool replaces = parts_.index.blockCount() == blocksBefore || unsynced_.contains(intent.block);
+  if (intent.kind == Intent::Kind::PUT && replaces) updated_[intent.block] = intent.sequence;
   parts_.writeBack.add(kj::mv(intent.units));
   unsynced_[intent.block] = intent.sequence;
   if (dropped.slots.empty()) return;
@@ -70,8 +71,22 @@ void Journal::commit(BlockId block, BlockVersion at) {
   intent.kind = Intent::Kind::COMMIT;
   intent.block = block;
   intent.record.at = at;
-  // Nobody waits: without it the block counts as uncommitted after a crash, which costs a comparison.
-  tasks_.add(log(intent).ignoreResult());
+  // Without it the block counts as uncommitted after a crash, which costs a comparison.
+  logUnawaited(kj::mv(intent));
+}
+
+void Journal::logUnawaited(Intent intent) {
+  tasks_.add(log(intent).ignoreResult());  // a failure also fails the log's next sync
+}
+
+void Journal::logSyncRecords(const LastIntents& blocks) {
+  for (const auto& [block, sequence] : blocks) {
+    Intent intent;
+    intent.kind = Intent::Kind::SYNC;
+    intent.block = block;
+    intent.covered = sequence;
+    logUnawaited(kj::mv(intent));
+  }
 }
 
 kj::Promise<Errno> Journal::sync() {
@@ -86,18 +101,22 @@ Task<Errno> Journal::syncOnce() {
   Intent copy;
   copy.kind = Intent::Kind::COPY;
   copy.units = std::exchange(copies_, {});
-  kj::Vector<kj::Promise<Errno>> steps;
-  if (std::exchange(needsSegments_, false)) {
-    steps.add(parts_.segments.sync());
-  } else if (!copy.units.empty()) {
-    steps.add(hasRoom(loggedBytes(copy.units)) ? log(copy) : parts_.segments.sync());
-  }
+  auto updated = std::exchange(updated_, {});
   auto through = sequence_;
-  if (through != synced_) steps.add(parts_.log.sync());
-  auto errors = co_await kj::joinPromises(steps.releaseAsArray());
-  for (auto err : errors) {
+  auto err = Errno::OK;
+  if (std::exchange(needsSegments_, false) ||
+      (!copy.units.empty() && !hasRoom(loggedBytes(copy.units)))) {
+    if (through != synced_) updated[BlockId()] = through;
+    err = co_await parts_.segments.sync();
     if (err != Errno::OK) co_return parts_.health.fail(err, "syncing");
+    copy.units.clear();
   }
+  bool isOvertaken = sequence_ != through;  // by intents whose data this sync does not cover
+  if (!copy.units.empty()) logUnawaited(kj::mv(copy));
+  logSyncRecords(updated);
+  if (!isOvertaken) through = sequence_;
+  if (through != synced_) err = co_await parts_.log.sync();
+  if (err != Errno::OK) co_return parts_.health.fail(err, "syncing");
   synced_ = through;
   parts_.cell->setSynced({parts_.log.number(), through});
   std::erase_if(unsynced_, [through](const auto& block) { return block.second <= through; });

@@ -7,6 +7,7 @@
 //   2. What an intent has written in place is in the page cache before that step.
 //   3. Units in the log and units that are due for write-back together fit into one log. Overwrites wait for that, in order.
 //   4. What the next checkpoint has to store takes a bounded amount of memory. All intents wait for that.
+//   5. SYNC records are logged only when the data that they cover is on the disk or in the log.
 
 #include "storaged/block/store_parts.h"
 
@@ -35,19 +36,27 @@ class Journal {
   void stop();                 // intents fail from now on
 
  private:
+  static constexpr size_t kSyncRecordBytes = 64;
+  using LastIntents = std::map<BlockId, uint64_t>;
+
   bool hasRoom(uint64_t bytes) const {
-    return parts_.log.bytes() + bytes <= parts_.log.capacity() / 4 * 3;
+    return parts_.log.bytes() + bytes + updated_.size() * kSyncRecordBytes <=
+           parts_.log.capacity() / 4 * 3;
   }
   bool admits(uint64_t unitBytes);
   kj::Promise<Errno> log(Intent& intent);
   void apply(Intent& intent, BlockSums before);
   void addCopies(kj::Maybe<LoggedUnits> copies);
+  void logUnawaited(Intent intent);
+  void logSyncRecords(const LastIntents& blocks);
   Task<Errno> syncOnce();
 
   StoreParts& parts_;
   uint64_t sequence_ = 0;
   uint64_t synced_ = 0;
-  std::map<BlockId, uint64_t> unsynced_;  // with their last intents
+  LastIntents unsynced_;
+  LastIntents
+      updated_;  // since the last sync began: blocks that have an older version to fall back to
   LoggedUnits copies_;                    // since the last sync began
   bool needsSegments_ = false;            // the copies are incomplete
   bool paused_ = false;

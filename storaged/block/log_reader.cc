@@ -7,14 +7,15 @@ namespace {
 
 constexpr size_t kLogPieceBytes = 1U << 20;
 
-uint64_t knownSynced(const LogFile& file, size_t from, RecordOrder (*orderOf)(Bytes)) {
-  uint64_t synced = 0;
+void findStrays(const LogFile& file, size_t from, std::vector<StrayRecord>& strays) {
   for (const auto *at = file.bytes.begin() + from, *end = file.bytes.end(); end - at > 8; at += 8) {
     if (*at != static_cast<kj::byte>(file.key.tag)) continue;
-    auto found = unframe({at, end}, file.key);
-    KJ_IF_MAYBE(body, found) synced = kj::max(synced, orderOf(*body).synced);
+    auto rest = behindFrameHead({at, end}, file.key);
+    KJ_IF_MAYBE(bytes, rest) {
+      auto body = unframe({at, end}, file.key);
+      strays.push_back({body.orDefault(*bytes), body != nullptr});
+    }
   }
-  return synced;
 }
 
 }  // namespace
@@ -47,19 +48,23 @@ std::vector<Bytes> leadingRecords(const LogFile& file) {
 
 LogRecords recordsAfter(uint64_t sequence, kj::ArrayPtr<const LogFile> files,
                         RecordOrder (*orderOf)(Bytes)) {
-  std::vector<Bytes> bodies;
+  LogRecords records;
   for (const auto& file : files) {
     size_t at = 0;
     for (auto body : leadingRecords(file)) {
       auto order = orderOf(body);
       if (order.previous != sequence) break;
       sequence = order.sequence;
-      bodies.push_back(body);
+      records.bodies.push_back(body);
       at += framedBytes(body.size());
     }
-    if (knownSynced(file, at, orderOf) > sequence) return {kj::mv(bodies), true};
+    findStrays(file, at, records.strays);
+    records.isDamaged = std::ranges::any_of(records.strays, [&](const StrayRecord& stray) {
+      return stray.isIntact && orderOf(stray.body).synced > sequence;
+    });
+    if (records.isDamaged) break;
   }
-  return {kj::mv(bodies), false};
+  return records;
 }
 
 }  // namespace dfs::block

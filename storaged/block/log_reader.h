@@ -20,8 +20,14 @@ struct RecordOrder {
   uint64_t synced;  // the log was known to be durable up to this one
 };
 
+struct StrayRecord {  // in or beyond the gap
+  Bytes body;         // unless it is intact: and the rest of the file
+  bool isIntact;
+};
+
 struct LogRecords {
   std::vector<Bytes> bodies;
+  std::vector<StrayRecord> strays;
   bool isDamaged = false;  // a record beyond the gap at which they end knew that it had been synced
 };
 

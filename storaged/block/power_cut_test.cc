@@ -1,6 +1,7 @@
 // Method: seeded updates of every kind overlap with each other, with syncs, checkpoints and the conversion to format 5. At each step of the disk a copy is
 // taken as a power cut would leave it, torn sectors included. Each copy is then opened, and cut again during that recovery. Every
 // block must be exactly as after one of its updates, and no older than at the last sync. DFS_SIM_SEEDS runs more seeds.
+// Failed flushes are tried in the same way, with a kill in place of the power cut: what the next start finds must outlive a reboot.
 
 #include "tests/support/storaged/index_audit.h"
 #include "tests/support/storaged/test_store.h"
@@ -12,6 +13,8 @@ namespace {
 
 class PowerCuts {
  public:
+  enum class Fault { POWER_CUT, FAILED_FLUSH };
+
   PowerCuts(uint64_t seed, bool punches)
       : w_(seed, 128 << 20, seed % 4 == 1 ? Format::TREE : Format::LMDB),
         final_(seed % 4 != 0),
@@ -23,10 +26,14 @@ class PowerCuts {
     for (auto& states : states_) states.emplace_back();
   }
 
-  void run(uint32_t rounds) {
+  void run(uint32_t rounds, Fault fault = Fault::POWER_CUT) {
     auto& disk = w_.machine().disk;
     std::vector<Cut> cuts;
-    disk.onStep([&]() { cuts.push_back({disk.copy(), synced_}); });
+    bool isCut = fault == Fault::POWER_CUT;
+    disk.onStep([&]() {
+      cuts.push_back(
+          {isCut ? disk.copy() : disk.copyAfterFailedFlush(), synced_, applied_, since_});
+    });
     for (uint32_t i = 0; i < rounds; ++i) {
       if (i >= convertsAfter_) w_.store->convertFormat();
       round();
@@ -37,7 +44,7 @@ class PowerCuts {
     disk.onStep(nullptr);
     checkSpace();
     for (auto& cut : cuts) {
-      if (!testing::Test::HasFailure()) recoverFrom(cut);
+      if (!testing::Test::HasFailure()) isCut ? recoverFrom(cut) : restartAndReboot(cut);
     }
   }
 
@@ -46,7 +53,8 @@ class PowerCuts {
   using Versions = std::array<uint64_t, kBlocks>;
   struct Cut {
     SimDisk::Copy disk;
-    Versions synced;
+    Versions synced, applied;
+    uint64_t since;
   };
 
   static BlockId idOf(size_t i) { return {ChainId(1), i + 1}; }
@@ -77,6 +85,7 @@ class PowerCuts {
     }
     for (auto err : kj::joinPromises(work.releaseAsArray()).wait(w_.sim.scope))
       ASSERT_EQ(err, Errno::OK);
+    applied_ = latest();
     if (below(2) == 0) w_.store->commit(idOf(first), {1, latest()[first]});
     if (below(4) == 0) w_.store->tidy(idOf(first)).wait(w_.sim.scope);
     if (below(4) == 0) advanceInstall();
@@ -91,6 +100,7 @@ class PowerCuts {
     w_.open();
     if (final_) w_.store->finalizeFormat();
     check(latest());
+    EXPECT_EQ(w_.store->since(), since_);
   }
 
   kj::Promise<Errno> change(size_t i, size_t base) {
@@ -194,13 +204,44 @@ class PowerCuts {
     check(cut.synced);
   }
 
+  Versions versionsInStore() {
+    Versions versions;
+    for (size_t i = 0; i < kBlocks; ++i)
+      versions[i] = w_.store->find(idOf(i)).orDefault(StoredBlock()).at.version;
+    return versions;
+  }
+
+  void restartAndReboot(const Cut& cut) {
+    auto& disk = w_.machine().disk;
+    w_.kill();
+    disk.putBack(cut.disk);
+    if (below(3) == 0) {  // the start meets another failure
+      auto step = below(60);
+      disk.onStep([&]() { disk.failNextFlushes(step-- == 0); });
+      (void)kj::runCatchingExceptions([&]() { w_.open(); });
+      disk.onStep(nullptr);
+      disk.failNextFlushes(0);
+      w_.kill();
+    }
+    w_.open();
+    check(w_.store->since() == cut.since ? cut.applied : cut.synced);
+    auto found = versionsInStore();
+    if (below(2) == 0) w_.store->close().wait(w_.sim.scope);
+    w_.kill();
+    disk.dropCaches();
+    w_.open();
+    ASSERT_EQ(versionsInStore(), found);
+    check(cut.synced);
+  }
+
   World w_;
+  const uint64_t since_ = w_.store->since();
   const bool final_;  // otherwise the store must stay within the previous format
   const uint32_t convertsAfter_;  // rounds
   const uint32_t reach_;
   const bool punches_;
   std::array<std::vector<std::string>, kBlocks> states_;  // by version; empty: there is no block
-  Versions synced_{};
+  Versions synced_{}, applied_{};
   kj::Own<BlockInstall> install_;
   size_t installed_ = 0;
   std::string installedText_;
@@ -213,6 +254,15 @@ TEST(StoreCrash, APowerCutAtAnyStepLosesNothingSyncedAndChangesNoOtherBlock) {
     SCOPED_TRACE(seed);
     PowerCuts(seed, true).run(40);
     if (seed % 3 == 1) PowerCuts(seed, false).run(40);
+  }
+}
+
+TEST(StoreCrash, Y12AFailedFlushAtAnyStepLeavesNothingThatARebootTakes) {
+  const char* seeds = getenv("DFS_SIM_SEEDS");
+  for (uint64_t seed = 1; seed <= (seeds == nullptr ? 4 : std::stoul(seeds)) && !HasFailure();
+       ++seed) {
+    SCOPED_TRACE(seed);
+    PowerCuts(seed, true).run(30, PowerCuts::Fault::FAILED_FLUSH);
   }
 }
 

@@ -1,10 +1,12 @@
 #include "storaged/block/recovery.h"
 
 #include "storaged/block/legacy_replay.h"
+#include "storaged/block/rollbacks.h"
 
 #include <kj/vector.h>
 
 #include <algorithm>
+#include <deque>
 
 namespace dfs::block {
 namespace {
@@ -49,10 +51,13 @@ class Recovery {
     co_await checkpoint();
     parts_.allocator.settleLater(unsettled);
     cell.setSequence(meta_.sequence);
+    cell.setSynced({meta_.log, meta_.sequence});
     // What was written there without an intent.
     for (auto unused : parts_.pool.ends()) co_await parts_.segments.punchFrom(unused);
-    lastWritten_.insert(rolledBack_.begin(), rolledBack_.end());
-    co_return Recovered{meta_.sequence, wasClosed, kj::mv(lastWritten_)};
+    parts_.reloading.endStart();
+    auto lastWritten = rolledBack_;
+    lastWritten.insert(lastBlocks_.begin(), lastBlocks_.end());
+    co_return Recovered{meta_.sequence, wasClosed, kj::mv(lastWritten)};
   }
 
  private:
@@ -61,6 +66,8 @@ class Recovery {
   Task<void> loadLogs();
   void loadDueUnits();
   Task<void> replay();
+  Task<void> replayRecords(const std::vector<Bytes>& bodies);
+  bool remembersSyncs() { return parts_.cell->since() != 0 && parts_.cell->synced().log != 0; }
   bool hasLostSyncedTail(uint64_t lastInLog);
   bool isIndexOutdated() const;
   Task<void> noteLostUpdates(const char* cause);
@@ -77,7 +84,8 @@ class Recovery {
   std::set<uint64_t> numbers_;          // of all logs
   kj::Vector<LogFile> dueLogs_, logs_;  // before and from Meta::log
   std::set<uint64_t> unreadable_;       // logs with bad sectors
-  std::set<BlockId> rolledBack_, lastWritten_;
+  std::set<BlockId> rolledBack_;
+  std::deque<BlockId> lastBlocks_;  // of the last intents
   bool hasLostUpdates_ = false;
 };
 
@@ -123,8 +131,6 @@ Task<void> Recovery::loadLogs() {
       unreadable_.insert(number);
       parts_.health.survived(std::string(name.cStr()) + " has unreadable sectors, and is replaced");
     }
-    auto synced = co_await (*file)->sync();  // a killed process has left it in the page cache
-    KJ_REQUIRE(synced == Errno::OK, "the store cannot be synced", name);
     auto key = isLegacy() ? legacyLogKey(number) : logKey(meta_.salt, number);
     (number < meta_.log ? dueLogs_ : logs_).add(LogFile{number, key, kj::mv(bytes)});
   }
@@ -200,28 +206,47 @@ Task<void> Recovery::redo(Intent& intent) {
 
 Task<void> Recovery::replay() {
   auto records = recordsAfter(meta_.sequence, logs_, orderOfIntent);
-  auto& bodies = records.bodies;
-  if (records.isDamaged || hasLostSyncedTail(meta_.sequence + bodies.size()))
+  if (records.isDamaged || hasLostSyncedTail(meta_.sequence + records.bodies.size()))
     co_await noteLostUpdates("the intent log was damaged where it had been synced");
-  if (bodies.empty()) co_return;
+  if (!records.bodies.empty()) co_await replayRecords(records.bodies);
+  if (!rolledBack_.empty())
+    KJ_LOG(WARNING, "writes to blocks were incomplete and are undone", rolledBack_.size());
+  if (remembersSyncs() && !hasLostUpdates_) co_return;
+  bool mayLackSyncRecords = !parts_.index.logHasSyncRecords() || !unreadable_.empty();
+  auto blocks =
+      possiblySyncedBlocks({meta_.sequence, rolledBack_, records.strays, mayLackSyncRecords});
+  for (auto block : blocks) parts_.index.noteRolledBack(block);
+}
+
+Task<void> Recovery::replayRecords(const std::vector<Bytes>& bodies) {
   auto last = orderOfIntent(bodies.back());
   meta_.sequence = last.sequence;
-  auto trusted = last.synced;
+  // What a killed process has written is verified too: its write-back may have failed.
+  auto verifiedAbove = last.synced;
   if (isRemembered(*parts_.cell, last.sequence))
-    trusted = kj::max(trusted, parts_.cell->sequence());
+    verifiedAbove = kj::max(verifiedAbove, parts_.cell->synced().sequence);
+  uint64_t covered = 0;
   for (auto body : bodies) {  // first, for hasItsData()
     auto intent = decodeIntent(body);
     if (intent.kind == Intent::Kind::COPY) addUnits(intent);
+    covered = kj::max(covered, intent.covered);
   }
   for (auto body : bodies) {
     auto intent = decodeIntent(body);
-    if (intent.kind == Intent::Kind::COPY) continue;
+    if (intent.kind == Intent::Kind::COPY || intent.kind == Intent::Kind::SYNC) continue;
     bool counts = !rolledBack_.contains(intent.block);
     for (auto source : intent.sources) counts = counts && !rolledBack_.contains(source);
-    if (counts && intent.sequence > trusted) counts = co_await hasItsData(intent);
+    if (counts && intent.sequence > verifiedAbove) {
+      bool isWhole = co_await hasItsData(intent);
+      counts = isWhole || intent.sequence <= covered;
+      if (counts && !isWhole)
+        parts_.health.survived("synced data of block " + std::to_string(intent.block.value) +
+                               " is damaged");
+    }
     if (parts_.index.hasTree()) co_await retakeSlots(intent, counts);
     parts_.pool.wereUsed(intent.record.layout);
-    if (intent.sequence + kLastWrittenMax > last.sequence) lastWritten_.insert(intent.block);
+    lastBlocks_.push_back(intent.block);
+    if (lastBlocks_.size() > kLastWrittenMax) lastBlocks_.pop_front();
     if (counts) {
       co_await redo(intent);
     } else {
@@ -229,8 +254,6 @@ Task<void> Recovery::replay() {
       meta_.rejected.insert(intent.sequence);
     }
   }
-  if (!rolledBack_.empty())
-    KJ_LOG(WARNING, "unsynced writes to blocks were incomplete and are undone", rolledBack_.size());
 }
 
 Task<bool> Recovery::hasItsData(const Intent& intent) {

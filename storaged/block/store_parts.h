@@ -7,6 +7,7 @@
 #include "storaged/block/checkpoint_trigger.h"
 #include "storaged/block/intent_log.h"
 #include "storaged/block/patient_disk.h"
+#include "storaged/block/reloading_disk.h"
 #include "storaged/block/repaired_units.h"
 #include "storaged/block/room.h"
 #include "storaged/block/store_health.h"
@@ -18,7 +19,7 @@ namespace dfs::block {
 struct StoreParts {
   StoreParts(Env& host, kj::Own<SinceCell> since, StoreUse use)
       : disk(host, [this]() { segments.makeDoWithFewerFiles(); }),
-        env{host.clock, host.random, host.network, disk},
+        env{host.clock, host.random, host.network, reloading},
         cell(kj::mv(since)),
         health(env.clock, *cell, use) {}
 
@@ -32,6 +33,7 @@ struct StoreParts {
   }
 
   PatientDisk disk;
+  ReloadingDisk reloading{disk};
   Env env;
   kj::Own<SinceCell> cell;
   StoreHealth health;

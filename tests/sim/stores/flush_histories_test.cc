@@ -1,0 +1,73 @@
+// Histories in which a disk fails a flush, its daemon is restarted, and the machine reboots later (Y12).
+
+#include "tests/sim/history.h"
+
+namespace dfs {
+namespace {
+
+struct FailedFlush : History {
+  FailedFlush() : History({.stores = 2, .clients = 2, .replicas = 2}) { expectEnds(true); }
+
+  FileHandle openAfresh() {
+    killClient(1);
+    startClient(1);
+    return open(1, "f");
+  }
+};
+
+TEST(FlushHistories, Y12AStoreThatHasFailedAFlushHasAllDataAfterAReboot) {
+  FailedFlush c;
+  auto& disk = c.machineOf(c.storeName(0)).disk;
+  const std::string text(120'000, 'x');
+  auto made = c.make(0, "f");
+  ASSERT_EQ(c.write(0, made.opened.handle, text), Errno::OK);
+  c.pass(100);
+  disk.failWriteBack("segments/");
+  auto synced = c.vfs(0).fsync(made.attr.ino, false).eagerlyEvaluate(nullptr);
+  c.pass(1000);
+  ASSERT_GT(disk.failedFlushes(), 0U);
+  c.killStore(0);
+  c.startStore(0);
+  ASSERT_EQ(c.get(kj::mv(synced)), Errno::OK);
+  ASSERT_TRUE(c.waitHealthy(120'000)) << c.trouble();
+
+  c.stopStore(0);
+  disk.dropCaches();
+  c.startStore(0);
+  ASSERT_TRUE(c.waitHealthy(120'000)) << c.trouble();
+  c.killStore(1);
+  auto handle = c.openAfresh();
+  EXPECT_EQ(c.get(c.vfs(1).read(handle, 0, text.size())).err(), Errno::OK);
+}
+
+TEST(FlushHistories, Y12ANameServerThatHasFailedAFlushStartsAfterAReboot) {
+  FailedFlush c;
+  auto& disk = c.machineOf(c.nameMachine(0)).disk;
+  auto made = c.make(0, "f");
+  ASSERT_EQ(c.write(0, made.opened.handle, "text"), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(0).fsync(made.attr.ino, false)), Errno::OK);
+  c.pass(3000);
+  std::string more(100, 'y');
+  for (int i = 0; i < 40; ++i) c.make(0, (more + std::to_string(i)).c_str());
+  c.passUntil(
+      [&]() {
+        disk.failWriteBack("log/");
+        return disk.failedFlushes() > 0;
+      },
+      3000);
+  ASSERT_GT(disk.failedFlushes(), 0U);
+  c.pass(3000);
+  c.killNames();
+  c.startNames();
+  ASSERT_TRUE(c.waitHealthy(120'000)) << c.trouble();
+  c.pass(3000);
+
+  c.stopName(0);
+  disk.dropCaches();
+  c.startNames();
+  ASSERT_TRUE(c.waitHealthy(120'000)) << c.trouble();
+  EXPECT_EQ(c.read(1, c.openAfresh()), "text");
+}
+
+}  // namespace
+}  // namespace dfs
