@@ -104,9 +104,8 @@ bool Faults::quiet(kj::Promise<void> promise) {
 }
 
 void Faults::cutNames() {
-  // What that may take of delayed names has histories of its own.
-  bool mayLose = cluster_.shape().delaysNames && cluster_.nameservers() == 1;
-  mayLose ? cluster_.killNames() : cluster_.powerCutNames();
+  // After beforeNameLoss().
+  workload_.nameLoss() ? cluster_.powerCutNames() : cluster_.killNames();
 }
 
 void Faults::rage(uint64_t ms) {
@@ -152,6 +151,7 @@ void Faults::one() {
     case kCutNamesPower: {
       if (!cluster_.namesRun()) return;
       bool power = kind == kCutNamesPower;
+      if (power && !quiet(workload_.beforeNameLoss())) return;
       journal_.note(power ? "power cut of the name server" : "kill of the name server");
       power ? cutNames() : cluster_.killNames();
       later(random_.between(0, 4000), [this]() { cluster_.startNames(); });
@@ -236,6 +236,7 @@ void Faults::loseStore() {
 }
 
 void Faults::killAll(bool power) {
+  if (power && !quiet(workload_.beforeNameLoss())) return;
   if (power && !quiet(workload_.beforeStoreLoss())) return;
   journal_.note(power ? "power cut of all servers" : "kill of all servers");
   power ? cutNames() : cluster_.killNames();
@@ -387,7 +388,8 @@ void Faults::rollBack() {
   }
   passing(random_.between(500, 5000));
   noteStore(i);
-  if (!calm() || (all && !quiet(workload_.beforeStoreLoss()))) return;
+  if (!calm() || (all && !quiet(workload_.beforeNameLoss()))) return;
+  if (all && !quiet(workload_.beforeStoreLoss())) return;
   journal_.note("the disk of " + cluster_.storeName(i) + " goes back" +
                 (startsBetween ? " behind its last start" : "") +
                 (all ? ", amid a power cut of all servers" : ""));

@@ -55,6 +55,9 @@ class Workload {
   virtual void clientLossEnds(uint32_t client) = 0;  // it is back, with whatever session
   virtual kj::Promise<void> beforeStoreLoss() = 0;
   virtual void storeLoss() = 0;  // unsynced data of everybody may have gone
+  virtual kj::Promise<void> beforeNameLoss() { return kj::READY_NOW; }
+  virtual bool nameLoss() { return false; }
+  // The name servers are about to lose power, and a lone one the names that it has delayed (Y9). False: they may only be killed.
   virtual kj::Promise<void> beforeFullDisk() = 0;
   virtual void fullDiskEnds() = 0;  // until then writes may be refused: NO_SPACE
 };
