@@ -25,7 +25,7 @@ case ${1:-} in
   --archive) packages+=(patchelf) ;;
   --package) packages=("${to_build[@]}" build-essential debhelper) ;;
   --tests | --long)
-    packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs zstd clang-tidy flake8 mypy shellcheck)
+    packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs xfsprogs zstd clang-tidy flake8 mypy shellcheck)
     packages+=(ccache libclang-dev llvm-dev) # for the dev preset, and for the plugin of tests/lint.sh
     packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish patchelf restic openssh-server openssh-client)
     if [ "$1" = --long ] || ! command -v busybox > /dev/null; then packages+=(busybox-static); fi # it replaces the package busybox

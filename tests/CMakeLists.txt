@@ -61,3 +61,7 @@ target_link_libraries(dfs_posix_tests PRIVATE GTest::gtest GTest::gtest_main Thr
 file(GLOB posix_differential CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/posix/differential/*.cc)
 add_executable(dfs_posix_differential EXCLUDE_FROM_ALL ${posix_differential})
 target_include_directories(dfs_posix_differential PRIVATE ${CMAKE_SOURCE_DIR})
+
+# The drive of tests/cluster/power.
+add_executable(dfs_test_drive EXCLUDE_FROM_ALL cluster/power/drive.cc)
+target_link_libraries(dfs_test_drive PRIVATE PkgConfig::FUSE3)

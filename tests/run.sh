@@ -84,7 +84,7 @@ fuzz_targets() { # SECONDS
 }
 
 # What the clusters of the tests are made of, and what is run on them.
-cluster_parts=(dfs_programs dfs-csi man dfs_posix_tests dfs_posix_differential)
+cluster_parts=(dfs_programs dfs-csi man dfs_posix_tests dfs_posix_differential dfs_test_drive)
 
 static_checks() { # NAME...: these need no build
   local name part='sources and tooling'

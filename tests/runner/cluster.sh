@@ -12,6 +12,7 @@ targets_of_scripts() { # SCRIPT...: what must be built for them
     echo dfs_programs
     grep -ow 'dfs-csi\|dfs_posix_[a-z]*\|man' "tests/cluster/$script.sh"
     [[ $script != 80-posix* ]] || echo dfs_posix_tests
+    [[ $script != power/* ]] || echo dfs_test_drive
     [[ $script != long/* ]] || printf '%s\n' dfs-csi man
   done | sort -u
 }
