@@ -6,7 +6,9 @@ namespace dfs {
 namespace {
 
 struct FailedFlush : History {
-  FailedFlush() : History({.stores = 2, .clients = 2, .replicas = 2}) { expectEnds(true); }
+  FailedFlush() : History({.stores = 2, .clients = 2, .replicas = 2, .delaysNames = true}) {
+    expectEnds(true);
+  }
 
   FileHandle openAfresh() {
     killClient(1);
