@@ -20,7 +20,7 @@ struct FailedFlush : History {
 TEST(FlushHistories, Y12AStoreThatHasFailedAFlushHasAllDataAfterAReboot) {
   FailedFlush c;
   auto& disk = c.machineOf(c.storeName(0)).disk;
-  const std::string text(120'000, 'x');
+  const std::string text(240'000, 'x');
   auto made = c.make(0, "f");
   ASSERT_EQ(c.write(0, made.opened.handle, text), Errno::OK);
   c.pass(100);
@@ -49,14 +49,13 @@ TEST(FlushHistories, Y12ANameServerThatHasFailedAFlushStartsAfterAReboot) {
   ASSERT_EQ(c.write(0, made.opened.handle, "text"), Errno::OK);
   ASSERT_EQ(c.get(c.vfs(0).fsync(made.attr.ino, false)), Errno::OK);
   c.pass(3000);
-  std::string more(100, 'y');
-  for (int i = 0; i < 40; ++i) c.make(0, (more + std::to_string(i)).c_str());
-  c.passUntil(
-      [&]() {
-        disk.failWriteBack("log/");
-        return disk.failedFlushes() > 0;
-      },
-      3000);
+  // A record of many pages: the last one is written again with the next record.
+  auto value = kj::heapArray<kj::byte>(40'000);
+  std::fill(value.begin(), value.end(), 'v');
+  auto set = c.vfs(0).setxattr(made.attr.ino, "user.a", kj::mv(value), Vfs::Replace::EITHER, {});
+  ASSERT_EQ(c.promptly(1000, kj::mv(set)), Errno::OK);
+  c.pass(50);
+  disk.failWriteBack("log/");
   ASSERT_GT(disk.failedFlushes(), 0U);
   c.pass(3000);
   c.killNames();
