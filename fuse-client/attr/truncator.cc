@@ -12,7 +12,7 @@ Task<Outcome<Attr>> Truncator::resize(kj::Own<File> file, SetAttr set, bool open
   auto fill = [&](schema::Command::Builder command) {
     fillSetattr(command, file->ino(), set, openForWrite, caller);
   };
-  co_await file->doneForSync(Which::WRITES);  // also those that were given up
+  co_await file->io().doneForSync(Which::WRITES);  // also those that were given up
   Outcome<uint64_t> oldSize = Errno::NOT_LIVE;
   while (oldSize.err() == Errno::NOT_LIVE) {
     auto use = co_await leases_.exclusive(kj::addRef(*file));

@@ -73,7 +73,7 @@ Task<void> ClientLifecycle::findRoot() {
 
 bool ClientLifecycle::isIdle() {
   for (auto file : parts_.files.all()) {
-    if (file->dirty() || !file->io().idle() || file->recovering() || file->errors().any())
+    if (file->dirty() || !file->io().idle() || file->recovering() || file->errors().isDueToMount())
       return false;
   }
   return parts_.oplog.empty() && !parts_.oplog.hasUnreportedLoss();
@@ -110,15 +110,14 @@ Task<void> ClientLifecycle::saveBeforeEnd() {
   co_await parts_.accesses.allKnown().exclusiveJoin(after(kAccessesLastMs));
   co_await syncAll();
   co_await parts_.oplog.caughtUp();
-  bool isLost = parts_.oplog.hasUnreportedLoss();
-  if (!isLost && parts_.oplog.inDoubt() && parts_.session.attached()) {
+  if (parts_.oplog.inDoubt() && parts_.session.attached()) {
     // Y9. Like the end of the session, this does not wait for a name server that has gone away.
     kj::Promise<Errno> synced = parts_.oplog.durable();
     auto givenUp = after(kSessionLeaseMs).then([]() { return Errno::OK; });
-    auto err = co_await synced.exclusiveJoin(kj::mv(givenUp));
-    isLost = err == Errno::IO;
+    co_await synced.exclusiveJoin(kj::mv(givenUp));
   }
-  KJ_REQUIRE(!isLost, "some files could not be saved: metadata changes were lost");
+  KJ_REQUIRE(!parts_.oplog.hasUnreportedLoss(),
+             "some files could not be saved: metadata changes were lost");
 }
 
 Task<void> ClientLifecycle::endSession() {

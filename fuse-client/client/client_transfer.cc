@@ -35,7 +35,7 @@ std::string ClientTransfer::settle(size_t callsInProgress) {
   if (!parts_.session.leaseValid()) return "the name server";
   parts_.splitAppends.hurry(true);
   parts_.locks.suspendDowngrades();
-  parts_.oplog.hurry();
+  if (!parts_.oplog.allDurable()) parts_.oplog.syncInBackground();
   parts_.files.window().hurry();
   (void)commitDirtyFiles();
   if (parts_.accesses.pending(nullptr)) parts_.tasks.add(parts_.accesses.allKnown());
@@ -43,7 +43,7 @@ std::string ClientTransfer::settle(size_t callsInProgress) {
     if (!file->idle()) return "I/O on inode " + std::to_string(file->ino().value);
   }
   if (!parts_.storeWriter.idle()) return "the stores";
-  if (!parts_.oplog.empty() || parts_.session.requestsInFlight() > 0 ||
+  if (!parts_.oplog.allDurable() || parts_.session.requestsInFlight() > 0 ||
       parts_.blockIds.blocksDiscarding() > 0 || parts_.accesses.pending(nullptr))
     return "metadata changes";
   auto waits = parts_.locks.holders().repeatableWaits();

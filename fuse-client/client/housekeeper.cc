@@ -35,6 +35,7 @@ Task<void> Housekeeper::run() {
 
 void Housekeeper::sweep() {
   auto now = env_.clock.bootMs();
+  if (oplog_.inDoubt()) oplog_.syncInBackground();
   refs_.releasePins();
   readAhead_.dropIdle();
   bool tight = files_.size() > memoryBytes_ / kBytesPerFile;

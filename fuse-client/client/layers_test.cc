@@ -102,7 +102,7 @@ struct DataPath : SessionAlone {
   }
   void write(kj::StringPtr text) {
     auto leased = acquire();
-    EXPECT_TRUE(world.wait(leased.wait(blocks.write(leased, 0, text.asBytes()))).ok());
+    EXPECT_TRUE(world.wait(leased.wait(blocks.write(leased, 0, text.asBytes(), {}))).ok());
   }
   void loseLease() {
     file()->lease().sessionEnded(session.era() + 1);

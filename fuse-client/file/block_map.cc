@@ -2,6 +2,8 @@
 
 #include <kj/debug.h>
 
+#include <utility>
+
 namespace dfs {
 
 void BlockMap::reset(uint64_t size, uint32_t blockBytes, bool complete) {
@@ -77,6 +79,7 @@ void BlockMap::written(uint64_t index, BlockId block, uint32_t to, const UnitSet
   auto end = kj::max(row.end, to);
   KJ_ASSERT(end > 0 && end <= blockBytes_, end);
   if (row.block != block || end > row.end) {
+    published_.try_emplace(index, row);
     row.block = block;
     row.shared = false;
     dirty_.insert(index);
@@ -90,34 +93,33 @@ void BlockMap::written(uint64_t index, BlockId block, uint32_t to, const UnitSet
 void BlockMap::shorten(uint64_t index, uint32_t end) {
   if (auto row = rows_.find(index); row != rows_.end() && row->second.end > end)
     reshape(row->second, end, row->second.holes.below(end));
-  if (auto old = replaced_.find(index); old != replaced_.end() && old->second.end > end) {
+  if (auto old = published_.find(index); old != published_.end() && old->second.end > end) {
     old->second.end = end;
     old->second.holes = old->second.holes.below(end);
   }
 }
 
-void BlockMap::replaced(uint64_t index) {
-  auto found = rows_.find(index);
-  if (found != rows_.end()) replaced_.emplace(*found);  // the first of several is the one that was published
-}
-
-void BlockMap::lost(const std::set<ChainId>& chains) {
-  for (auto i = replaced_.begin(); i != replaced_.end();) {
-    auto& row = rows_.at(i->first);
-    if (chains.count(row.block.chain()) == 0) {
-      ++i;
+std::vector<BlockId> BlockMap::rollBack(uint64_t publishedSize) {
+  std::vector<BlockId> abandoned;
+  for (auto& [index, old] : std::exchange(published_, {})) {
+    auto row = rows_.find(index);
+    if (row->second.block != old.block) abandoned.push_back(row->second.block);
+    if (old.end == 0) {
+      drop(row);
       continue;
     }
-    delta_ += int64_t{i->second.allocated()} - row.allocated();
-    row = i->second;
-    dirty_.insert(i->first);
-    i = replaced_.erase(i);
+    // It stays dirty, since cut() may have shortened it.
+    delta_ += int64_t{old.allocated()} - row->second.allocated();
+    row->second = kj::mv(old);
   }
+  size_ = publishedSize;
+  return abandoned;
 }
 
-std::map<uint64_t, FileRow> BlockMap::rowsBeforeReplacement() const {
-  auto rows = replaced_;
+std::map<uint64_t, FileRow> BlockMap::publishedRows() const {
+  auto rows = published_;
   rows.insert(rows_.begin(), rows_.end());
+  std::erase_if(rows, [](auto& one) { return one.second.end == 0; });
   return rows;
 }
 
@@ -140,7 +142,7 @@ std::map<uint64_t, FileRow>::iterator BlockMap::drop(std::map<uint64_t, FileRow>
   delta_ -= row->second.allocated();
   recounted_.erase(row->first);
   dirty_.erase(row->first);
-  replaced_.erase(row->first);
+  published_.erase(row->first);
   return rows_.erase(row);
 }
 
@@ -221,18 +223,17 @@ uint64_t BlockMap::nextHole(uint64_t offset) const {
 void BlockMap::clean(uint64_t index, const FileRow& published) {
   auto found = rows_.find(index);
   auto& row = found == rows_.end() ? published : found->second;
-  if (row.block == published.block && row.end == published.end) dirty_.erase(index);
+  if (row.block == published.block && row.end == published.end) {
+    dirty_.erase(index);
+    published_.erase(index);
+  } else {
+    published_[index] = published;
+    shorten(index, row.end);
+  }
   if (row.holes == published.holes) {
     recounted_.erase(index);
   } else {
     recounted_.insert(index);
-  }
-  auto before = replaced_.find(index);
-  if (found == rows_.end() || before == replaced_.end()) return;
-  if (found->second.block == published.block) {
-    replaced_.erase(before);
-  } else {
-    before->second = published;  // another one was taken meanwhile
   }
 }
 

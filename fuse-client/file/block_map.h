@@ -75,10 +75,8 @@ class BlockMap {
   void written(uint64_t index, BlockId block, uint32_t to, const UnitSet& filled,
                const UnitSet& punched);
   // The row reaches at least to `to`. A unit in both sets is filled.
-  void replaced(uint64_t index);
-  // Before written(): a new block takes the place of this row's, with all that stands in it.
-  void lost(const std::set<ChainId>& chains);
-  // What was written there is no more: where it has replaced another block, that one stands again.
+  std::vector<BlockId> rollBack(uint64_t publishedSize);
+  // Undoes written() for all that is not published. Returns the blocks that have lost their rows.
   BlockId blockOf(uint64_t index) const;  // 0: a hole
   void resize(uint64_t size);
   // What the name server does with the same command: rows past the end go, the last one is cut.
@@ -102,8 +100,7 @@ class BlockMap {
   bool complete() const { return complete_; }
 
   const std::map<uint64_t, FileRow>& rows() const { return rows_; }
-  std::map<uint64_t, FileRow> rowsBeforeReplacement() const;
-  // With the published block wherever an unpublished one has taken its place.
+  std::map<uint64_t, FileRow> publishedRows() const;  // as after rollBack()
   const std::set<uint64_t>& dirty() const { return dirty_; }
   const std::set<uint64_t>& recounted() const { return recounted_; }
   // Rows whose holes have changed. They are published too, but no data depends on that.
@@ -126,7 +123,8 @@ class BlockMap {
   uint64_t cuts_ = 0;
   std::map<uint64_t, FileRow> rows_;
   std::set<uint64_t> dirty_, recounted_;
-  std::map<uint64_t, FileRow> replaced_;  // rows as they stood before blocks that are not published yet
+  std::map<uint64_t, FileRow>
+      published_;  // of the rows that written() has made dirty; end 0: there was none
   std::set<uint64_t> knownGroups_;
 };
 

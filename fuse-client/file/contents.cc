@@ -97,6 +97,42 @@ void Contents::abandonProvisional(uint64_t epoch) {
   });
 }
 
+std::vector<ChainId> Contents::beginSync() {
+  syncing_.merge(unsynced_);
+  unsynced_.clear();
+  std::vector<ChainId> chains;
+  for (auto& [stamp, number] : syncing_) {
+    if (chains.empty() || chains.back() != stamp.chain) chains.push_back(stamp.chain);
+  }
+  return chains;
+}
+
+bool Contents::endSync(const SyncStamps& synced) {
+  auto isLost = [&synced](auto& one) {
+    return synced.contains(one.first.chain) && !covered(one.first, synced);
+  };
+  if (std::ranges::none_of(std::exchange(syncing_, {}), isLost)) return true;
+  std::erase_if(unsynced_, isLost);  // later writes that went with the same power cut
+  return false;
+}
+
+bool Contents::mayHaveLostWrites(const View& view) const {
+  auto isOfOldEpoch = [&view](auto& one) {
+    const auto* chain = view.chain(one.first.chain);
+    return chain == nullptr || chain->epoch != one.first.epoch;
+  };
+  return std::ranges::any_of(unsynced_, isOfOldEpoch) ||
+         std::ranges::any_of(syncing_, isOfOldEpoch);
+}
+
+void Contents::rollBack() {
+  for (auto block : map_.rollBack(publishedSize_)) replaced_.push_back(block);
+  journal_.clear();
+  provisional_ = {};
+  appendsOnly_ = false;
+  dataDirty_ = true;
+}
+
 Contents::Publish Contents::beginPublish() {
   provisional_ = {};
   Publish publish{.replaced = replaced_,

@@ -45,7 +45,7 @@ class Contents {
   void addWritten(Written written, uint64_t storeWritesBefore);  // as counted when it was sent
   bool hasUnsyncedOutside(ChainId chain) const;
   void addReplaced(BlockId block) { replaced_.push_back(block); }
-  // A block that was replaced before it was published; it is needed until its successor is (Y10).
+  // A block that has left its row. Unless it was published, it is deleted after the next publish.
   std::vector<BlockId> unpublishedBlocks() const;
   InodeId quota() const { return quota_; }  // the nearest; 0: none
   void setQuota(InodeId quota) { quota_ = quota; }
@@ -66,13 +66,16 @@ class Contents {
   // --- sync and publish
   bool onlyOverwritten() const { return map_.dirty().empty() && map_.size() == publishedSize_; }
   bool dirty() const {
-    return dataDirty_ || mtimeDirty_ || !onlyOverwritten() || !unsynced_.empty();
+    return dataDirty_ || mtimeDirty_ || !onlyOverwritten() || !unsynced_.empty() ||
+           !syncing_.empty();
   }
   uint64_t dirtySinceMs() const { return dirtySinceMs_; }
   void restartDirtyTimer(uint64_t nowMs) { dirtySinceMs_ = dirty() ? nowMs : 0; }
-  using Unsynced = std::map<WriteStamp, uint64_t>;  // to the number of its last write
-  Unsynced takeUnsynced() { return std::exchange(unsynced_, {}); }
-  void returnUnsynced(Unsynced& stamps) { unsynced_.merge(stamps); }
+  std::vector<ChainId> beginSync();  // of the writes so far. One at a time; it may be abandoned
+  bool endSync(const SyncStamps& synced);  // false: some of them are lost (Y3)
+  bool mayHaveLostWrites(
+      const View& view) const;  // a chain has changed since a write that is not synced
+  void rollBack();              // to the published block list and size (Y13)
 
   struct Publish {
     // The state when a publish began. Later writes belong to the next one.
@@ -119,7 +122,7 @@ class Contents {
   bool dataDirty_ = false;  // written since the last publish, rows and size perhaps unchanged
   std::optional<bool> appendsOnly_;  // of the changes under this lease; none: there was none
   uint64_t dirtySinceMs_ = 0;
-  Unsynced unsynced_;
+  std::map<WriteStamp, uint64_t> unsynced_, syncing_;  // to the number of its last write
   uint64_t storeWrites_ = 0;
   std::vector<BlockId> replaced_;
   bool metadataDurable_ = false;

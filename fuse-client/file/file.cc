@@ -69,11 +69,6 @@ kj::Maybe<const Attr&> File::cachedAttr() const {
 
 // --- work in progress ---
 
-Task<void> File::doneForSync(PendingIo::Which which) {
-  SyncExpected expected(*this);
-  co_await io_->done(which);
-}
-
 FifoLock& File::blockLock(uint64_t index) {
   constexpr size_t kIdleLocksMax = 256;
   if (blockLocks_.size() > kIdleLocksMax)
@@ -100,6 +95,16 @@ void File::loseData(kj::StringPtr why, Errno err) {
   KJ_LOG(ERROR, "data of a file that was not yet synced is lost", ino_, why, nameOf(err));
   ++losses_;
   errors_.record(err, handles_);
+}
+
+void File::rollBack() {
+  contents_.rollBack();
+  ++rollbacks_;
+  ++changes_;
+  rolledBackAt_ = io_->begun();
+  io_->restartReads();
+  lease_->invalidateAttributes();
+  kernel_->markStale();
 }
 
 void File::fenceHandles() {

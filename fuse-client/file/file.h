@@ -6,7 +6,7 @@
 //   1. While the lease is held, contents() is the truth about the file, unless it is recovering().
 //   2. Nothing is dirty without the lease.
 //   3. A recall is answered when no LeaseUse is left and nothing is dirty.
-//   4. Only LeasedFile changes the contents, and only Flusher commits them. The lock order is in leased_file.h.
+//   4. Only LeasedFile changes the contents, and only Flusher commits them or rolls them back. The lock order is in leased_file.h.
 
 #include "fuse-client/file/appends.h"
 #include "fuse-client/file/contents.h"
@@ -87,18 +87,6 @@ class File final : public kj::Refcounted {
     return synced_;
   }  // ever, by a program: it relies on a rename that follows (D3)
   void markSynced() { synced_ = true; }
-  class SyncExpected {
-    // While it lives, a write may ask the stores for the sync that would follow it (Y2).
-   public:
-    explicit SyncExpected(File& file) : file_(file) { ++file_.syncsExpected_; }
-    ~SyncExpected() { --file_.syncsExpected_; }
-    KJ_DISALLOW_COPY(SyncExpected);
-
-   private:
-    File& file_;
-  };
-  bool expectsSync() const { return syncsExpected_ > 0; }
-  Task<void> doneForSync(PendingIo::Which which);  // io().done(), before a sync
 
   // --- open handles
   void opened(FileHandle handle, int flags);
@@ -113,6 +101,10 @@ class File final : public kj::Refcounted {
   WriteErrors& errors() { return errors_; }
   uint32_t losses() const { return losses_; }
   void loseData(kj::StringPtr why, Errno err = Errno::IO);
+  uint32_t rollbacks() const { return rollbacks_; }  // to the published contents (Y13)
+  bool hasRolledBackIo() const {
+    return io_->anyBefore(rolledBackAt_);
+  }                     // in progress since before the last
   void fenceHandles();  // nothing is lost, but the open ones must not write any more
   struct CrashRisk {
     bool losesWrites = false, failsSync = false;
@@ -153,6 +145,7 @@ class File final : public kj::Refcounted {
   friend class LeasedFile;
 
   FifoLock& blockLock(uint64_t index);
+  void rollBack();
   void takeResult(schema::Attr::Reader attr);
   // Of a command of this mount that has changed the published contents.
 
@@ -175,11 +168,12 @@ class File final : public kj::Refcounted {
   uint64_t changes_ = 0;
   uint64_t publishes_ = 0;
   bool synced_ = false;
-  uint32_t syncsExpected_ = 0;
 
   std::set<FileHandle> handles_;
   WriteErrors errors_;
   uint32_t losses_ = 0;
+  uint32_t rollbacks_ = 0;
+  uint64_t rolledBackAt_ = 0;  // PendingIo::begun()
   CrashRisk recordedRisk_;
 
   bool recovering_ = false;

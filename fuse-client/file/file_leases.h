@@ -44,6 +44,7 @@ class FileLeases {
   // The same without waiting for a recovery.
   Task<kj::Own<LeaseUse>> holdStill(kj::Own<File> file);
   // For a request that changes keep overtaking: under the lease, other mounts wait. Null: it was refused.
+  kj::Promise<Errno> verifyWrites(File& file) { return flusher_.verifyWrites(kj::addRef(file)); }
   void wakeWaiters(File& file);  // acquires the lease if somebody waits for it
 
   void takeCreated(File& file, schema::Session::ApplyResults::Reader reply, uint64_t era);

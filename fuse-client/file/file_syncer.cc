@@ -17,16 +17,14 @@ FileSyncer::FileSyncer(Session& session, KernelCache& kernel, OpLog& oplog,
       flusher_(flusher) {}
 
 Task<Errno> FileSyncer::fsync(InodeId ino, bool dataOnly) {
-  if (kernel_.inodes().kind(ino) == schema::Kind::DIRECTORY) {
-    co_return co_await fsyncDirectory(ino);
-  }
+  if (kernel_.inodes().kind(ino) == schema::Kind::DIRECTORY) co_return co_await oplog_.durable();
   for (;;) {
     auto era = session_.era();
     KJ_IF_MAYBE(file, files_.find(ino)) co_await file->recovered();
     auto err = co_await fsyncOnce(ino, dataOnly);
     bool recovers = false;
     KJ_IF_MAYBE(file, files_.find(ino)) recovers = file->recoveryEra() > era;
-    if (!recovers) co_return oplog_.takeLostChange(ino) ? Errno::IO : err;
+    if (!recovers) co_return err;
   }
 }
 
@@ -48,18 +46,27 @@ Task<Errno> FileSyncer::fsyncOnce(InodeId ino, bool dataOnly) {
   file->markSynced();
   files_.recentWrites().forget(ino);  // a program that verifies its data reads what the stores have
   oplog_.hurry();                     // its making, say, while the stores sync
-  co_await file->doneForSync(Which::WRITES);
+  co_await file->io().doneForSync(Which::WRITES);
   co_return co_await flusher_.makeDurable(kj::mv(file), dataOnly);
 }
 
-Task<Errno> FileSyncer::fsyncDirectory(InodeId ino) {
-  auto err = co_await oplog_.durable();
-  co_return oplog_.takeLostChange(ino) ? Errno::IO : err;
+bool FileSyncer::takeLostChange(InodeId ino, FileHandle handle, bool isRoot) {
+  bool isLost = oplog_.takeLostChange(ino);
+  if (isRoot) isLost = oplog_.takeLostChange(kWholeMount) || isLost;
+  if (isLost) reported_[ino] = {files_.newHandleNumber(), {}};
+  if (auto known = reported_.find(ino); known != reported_.end() && handle != 0) {
+    auto& [openBelow, told] = known->second;
+    if (handle < openBelow && told.insert(handle).second) isLost = true;
+  }
+  // A program may rely on the order of its changes in other directories (D3).
+  if (isRoot || kernel_.inodes().kind(ino) == schema::Kind::DIRECTORY)
+    isLost = oplog_.takeUnreportedLoss() || isLost;
+  return isLost;
 }
 
-Task<Errno> FileSyncer::fsyncAll(InodeId root) {
+Task<Errno> FileSyncer::fsyncAll() {
   auto files = co_await syncFiles(true);
-  auto names = co_await fsyncDirectory(root);
+  auto names = co_await oplog_.durable();
   co_return files == Errno::OK ? names : files;
 }
 

@@ -18,16 +18,22 @@ class FileSyncer {
              FileTable& files, Flusher& flusher);
   KJ_DISALLOW_COPY(FileSyncer);
 
-  Task<Errno> fsync(InodeId ino, bool dataOnly);  // leaves the file's write errors to the caller
+  Task<Errno> fsync(InodeId ino, bool dataOnly);  // leaves earlier losses to the caller
+  bool takeLostChange(InodeId ino, FileHandle handle, bool isRoot);
+  // Whether an fsync through that handle of a file or directory, if any, must report a lost metadata change (Y14).
 
-  // These report and clear them.
-  Task<Errno> fsyncAll(InodeId root);   // files and metadata (Y5)
+  // These report write errors once, and leave them for each file's own fsync.
+  Task<Errno> fsyncAll();               // files and metadata (Y5)
   Task<Errno> syncFiles(bool isFsync);  // else errors that were reported before do not count
 
  private:
   using Which = PendingIo::Which;
 
-  Task<Errno> fsyncDirectory(InodeId ino);
+  struct ReportedLoss {
+    FileHandle openBelow;       // handles that existed at the first report
+    std::set<FileHandle> told;  // of these
+  };
+
   Task<Errno> fsyncOnce(InodeId ino, bool dataOnly);
 
   Session& session_;
@@ -36,6 +42,7 @@ class FileSyncer {
   MetadataClient& metadata_;
   FileTable& files_;
   Flusher& flusher_;
+  std::map<InodeId, ReportedLoss> reported_;
 };
 
 }  // namespace dfs

@@ -186,7 +186,7 @@ bool FileTable::anyUnsaved() {
     auto file = findActive(ino);
     if (file == nullptr) return true;
     return !file->dirty() && !file->io().any(PendingIo::Which::WRITES) && !file->recovering() &&
-           !file->errors().isDue();
+           !file->errors().any();
   });
   return !written_.empty();
 }
@@ -276,7 +276,7 @@ void FileTable::restore(schema::ClientState::Reader from, uint64_t era) {
     auto* file = add(InodeId(saved.getPages().getIno()));
     file->restore(saved);
     recordRisk(*file);
-    if (file->errors().isDue()) written_.insert(file->ino());
+    if (file->errors().any()) written_.insert(file->ino());
   }
   for (auto saved : from.getClosedFiles()) summaries_[saved.getIno()] = fromWire(saved);
   for (auto saved : from.getHandles()) {

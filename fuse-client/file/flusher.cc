@@ -41,14 +41,14 @@ Task<Errno> Flusher::publishForName(kj::Own<File> file) {
     co_await file->recovered();
     err = co_await publish(kj::addRef(*file));
   }
-  auto lost = file->errors().isOfCrash() ? Errno::IO : file->errors().report();
+  auto lost = file->errors().reportForName();
   if (err == Errno::OK) err = lost;
   co_return err == Errno::OK&& losses != file->losses() ? Errno::IO : err;
 }
 
 Task<Errno> Flusher::publishAnswered(kj::Own<File> file) {
   oplog_.hurry();  // the commit will follow these, so they go while the stores work
-  co_await file->doneForSync(Which::EARLY);
+  co_await file->io().doneForSync(Which::EARLY);
   auto err = co_await publishNow(kj::mv(file), true);
   co_return err;
 }
@@ -57,111 +57,105 @@ Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
   kj::Own<FifoLock::Hold> hold;
   if (lock) hold = co_await file->publishing_.alone();
   if (!file->held() || !file->dirty()) co_return Errno::OK;
-  LeaseUse use(file->lease());  // while its bytes are synced it may look clean
-  auto era = file->lease().era();
+  LeaseGuard guard(*file);
+  auto& contents = file->contents_;
   // What is published was there before the sync began: later writes are the next one's.
-  auto err = co_await publishRows(kj::addRef(*file));
-  if (file->lease().era() != era || !file->held()) co_return Errno::IO;
-  file->contents_.restartDirtyTimer(session_.clock().bootMs());
+  auto pending = contents.beginPublish();
+  auto mtime = pending.mtime;
+  auto err = co_await guard.wait(publishPending(guard, pending, mtime));
+  if (!guard.valid()) co_return err;
+  if (err == Errno::OK) {
+    if (contents.endPublish(pending, mtime)) tasks_.add(kernel_.invalidateFile(file->ino()));
+    files_.recordRisk(*file);
+    blockIds_.discard(kj::mv(pending.replaced));
+  } else {
+    contents.failPublish(pending);
+  }
+  contents.restartDirtyTimer(session_.clock().bootMs());
   co_return err;
 }
 
-Task<Errno> Flusher::syncStamps(kj::Own<File> file) {
-  auto stamps = file->contents_.takeUnsynced();
-  if (stamps.empty()) co_return Errno::OK;
-  auto era = file->lease().era();
-  std::set<ChainId> chains;
-  for (auto& [stamp, number] : stamps) chains.insert(stamp.chain);
-  std::vector<ChainId> list(chains.begin(), chains.end());
-  auto synced = co_await storage_.sync(kj::mv(list));
-  if (file->lease().era() != era || !file->held()) co_return Errno::IO;
-  if (!synced.ok()) {
-    file->contents_.returnUnsynced(stamps);
-    co_return synced.err();
-  }
-  std::set<ChainId> lost;
-  for (auto& [stamp, number] : stamps) {
-    if (!covered(stamp, *synced)) lost.insert(stamp.chain);
-  }
-  if (lost.empty()) co_return Errno::OK;
-  // Y3.
-  file->contents_.map().lost(lost);
-  file->loseData("its storage daemons lost what they had not synced");
-  // Once: whoever asks again gets what is left. A rename does not put it in a good file's place.
+Task<Errno> Flusher::syncStores(LeaseGuard& guard) {
+  auto& file = guard.file();
+  auto chains = file.contents_.beginSync();
+  if (chains.empty()) co_return Errno::OK;
+  auto synced = co_await guard.wait(storage_.sync(kj::mv(chains)));
+  if (!synced.ok()) co_return synced.err();
+  if (file.contents_.endSync(*synced)) co_return Errno::OK;
+  // Y3. It fails once: whoever asks again gets what is left.
+  file.rollBack();
+  file.loseData("its storage daemons lost what they had not synced");
+  files_.recentWrites().forget(file.ino());
+  tasks_.add(kernel_.invalidateFile(file.ino()));
   co_return Errno::IO;
 }
 
-Task<Errno> Flusher::publishRows(kj::Own<File> file) {
-  auto era = file->lease().era();
+Task<Errno> Flusher::publishPending(LeaseGuard& guard, const Contents::Publish& pending,
+                                    Time& mtime) {
   // What was read before this has an earlier time. It is sent while the stores sync.
-  auto accessed = accesses_.known(file->ino());
-  auto& contents = file->contents_;
-  auto blockBytes = contents.map().blockBytes();
-  auto pending = contents.beginPublish();
-  auto& rows = pending.rows;
-  auto err = co_await syncStamps(kj::addRef(*file));
-  co_await kj::mv(accessed);
-  if (file->lease().era() != era || !file->held()) co_return Errno::IO;
-  if (err != Errno::OK) {
-    contents.failPublish(pending);
-    co_return err;
-  }
+  auto accessed = accesses_.known(guard.file().ino());
+  auto err = co_await guard.wait(syncStores(guard));
+  auto status = co_await guard.wait(kj::mv(accessed));
+  if (err != Errno::OK || status != Errno::OK) co_return err != Errno::OK ? err : status;
 
-  auto published = pending.mtime;
-  bool isSparse =
-      std::any_of(rows.begin(), rows.end(), [](auto& one) { return !one.row.holes.empty(); });
-  size_t from = 0, rowsMax = isSparse ? kSparseRowsPerCommandMax : kRowsPerPublishMax;
+  const auto& contents = guard.file().contents();
+  Rows left = pending.rows;
+  bool isSparse = std::ranges::any_of(left, [](auto& one) { return !one.row.holes.empty(); });
+  size_t rowsMax = isSparse ? kSparseRowsPerCommandMax : kRowsPerPublishMax;
   do {
-    size_t end = kj::min(from + rowsMax, rows.size());
-    bool last = end == rows.size();
-    std::vector<Contents::Publish::Row> piece(rows.begin() + from, rows.begin() + end);
+    auto piece = left.first(std::min(rowsMax, left.size()));
+    left = left.subspan(piece.size());
     // A crash between two pieces leaves no row past the size.
-    uint64_t sizeNow = pending.size;
-    if (!last)
-      sizeNow =
-          kj::max(contents.publishedSize(), piece.back().index * blockBytes + piece.back().row.end);
-    file->countPublish();
-    contents.sendingPart(sizeNow, pending.mtime);
-    bool pins = contents.quota() && file->isOpen();
-    auto applied = co_await mutations_.apply(
-        [&](schema::Command::Builder command) {
-          auto to = command.getDo().initPublish();
-          to.setIno(file->ino().value);
-          to.setSize(sizeNow);
-          toWire(pending.mtime, to.initMtime());
-          to.setSetMtime(pending.setMtime);
-          to.setAppendsOnly(pending.appendsOnly);
-          to.setPins(pins);
-          to.setTellsHoles(true);
-          auto list = to.initRows(piece.size());
-          for (size_t i = 0; i < piece.size(); ++i) toWire(piece[i].index, piece[i].row, list[i]);
-        },
-        era);
-    if (file->lease().era() != era || !file->held()) co_return Errno::IO;
+    auto size = pending.size;
+    if (!left.empty()) {
+      auto end = piece.back().index * contents.map().blockBytes() + piece.back().row.end;
+      size = std::max(contents.publishedSize(), end);
+    }
+    err = co_await sendRows(guard, pending, piece, size, mtime);
+  } while (err == Errno::OK && !left.empty());
+  co_return err;
+}
+
+kj::Promise<Errno> Flusher::sendRows(LeaseGuard& guard, const Contents::Publish& pending, Rows rows,
+                                     uint64_t size, Time& mtime) {
+  auto& file = guard.file();
+  auto& contents = file.contents_;
+  file.countPublish();
+  contents.sendingPart(size, pending.mtime);
+  bool pins = contents.quota() && file.isOpen();
+  auto fill = [&](schema::Command::Builder command) {
+    auto to = command.getDo().initPublish();
+    to.setIno(file.ino().value);
+    to.setSize(size);
+    toWire(pending.mtime, to.initMtime());
+    to.setSetMtime(pending.setMtime);
+    to.setAppendsOnly(pending.appendsOnly);
+    to.setPins(pins);
+    to.setTellsHoles(true);
+    auto list = to.initRows(rows.size());
+    for (size_t i = 0; i < rows.size(); ++i) toWire(rows[i].index, rows[i].row, list[i]);
+  };
+  auto sent = mutations_.apply(fill, file.lease().era());
+  return sent.then([this, &guard, &file, &contents, &mtime, rows, size, pins](Applied&& applied) {
+    if (!guard.valid()) return Errno::IO;
     if (applied.err != Errno::OK) {
-      contents.failPublish(pending);
-      KJ_LOG(WARNING, "a file's metadata could not be committed", file->ino(), nameOf(applied.err));
-      co_return applied.err;
+      KJ_LOG(WARNING, "a file's metadata could not be committed", file.ino(), nameOf(applied.err));
+      return applied.err;
     }
-    for (auto& one : piece) contents.map().clean(one.index, one.row);
-    contents.publishedPart(sizeNow);
+    for (auto& one : rows) contents.map().clean(one.index, one.row);
+    contents.publishedPart(size);
     KJ_IF_MAYBE(response, applied.response) {
-      if (response->hasAttr()) {
-        // Our own change moved the version; the kernel's pages are of it.
-        file->kernel().committed(fromWire(response->getAttr().getDataVersion()));
-        published = fromWire(response->getAttr().getMtime());
-        contents.setQuota(InodeId(response->getAttr().getQuota()));
-        contents.setPolicy(fromWire(response->getAttr().getPolicy()));
-        if (pins && response->getAttr().getNlink() == 0) kernel_.inodes().pin(file->ino());
-      }
+      if (!response->hasAttr()) return Errno::OK;
+      auto attr = response->getAttr();
+      // Our own change moved the version; the kernel's pages are of it.
+      file.kernel().committed(fromWire(attr.getDataVersion()));
+      mtime = fromWire(attr.getMtime());
+      contents.setQuota(InodeId(attr.getQuota()));
+      contents.setPolicy(fromWire(attr.getPolicy()));
+      if (pins && attr.getNlink() == 0) kernel_.inodes().pin(file.ino());
     }
-    from = end;
-  } while (from < rows.size());
-  bool corrected = contents.endPublish(pending, published);
-  files_.recordRisk(*file);
-  blockIds_.discard(kj::mv(pending.replaced));
-  if (corrected) tasks_.add(kernel_.invalidateFile(file->ino()));
-  co_return Errno::OK;
+    return Errno::OK;
+  });
 }
 
 bool Flusher::mayLeaveMetadata(File& file) {
@@ -179,15 +173,19 @@ Task<Errno> Flusher::saveInPlace(kj::Own<File> file) {
   co_return err;
 }
 
+kj::Promise<Errno> Flusher::verifyWrites(kj::Own<File> file) {
+  return detached<Errno>(tasks_, saveBytes(kj::mv(file)));
+}
+
 Task<Errno> Flusher::saveBytes(kj::Own<File> file) {
   auto hold = co_await file->publishing_.alone();
   if (!file->held()) co_return Errno::OK;  // given back meanwhile, with all that was written synced
-  LeaseUse use(file->lease());
+  LeaseGuard guard(*file);
   auto& contents = file->contents_;
   bool inPlace = contents.onlyOverwritten();
   auto journaled = contents.journal().mark();
-  auto err = co_await syncStamps(kj::addRef(*file));
-  if (err == Errno::OK && inPlace && use.good()) contents.journal().trim(journaled);
+  auto err = co_await guard.wait(syncStores(guard));
+  if (err == Errno::OK && inPlace) contents.journal().trim(journaled);
   files_.recordRisk(*file);
   co_return err;
 }

@@ -2,9 +2,10 @@
 // Makes a file's writes durable and visible: syncs the stores, then publishes block list, size and mtime to the name server (Y1 to Y4).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: nothing is published before it is synced.
+// Invariant: nothing is published before it is synced. If the stores have lost a write, the file is rolled back (Y13).
 
 #include "fuse-client/file/file_table.h"
+#include "fuse-client/file/lease_guard.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/accesses.h"
 #include "fuse-client/meta/block_id_cache.h"
@@ -12,6 +13,8 @@
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/remote/session.h"
 #include "fuse-client/remote/store_syncer.h"
+
+#include <span>
 
 namespace dfs {
 
@@ -30,17 +33,25 @@ class Flusher final : public QuotaCredits::Listener {
   bool mayLeaveMetadata(File& file);
   // Since an fsync its bytes were only overwritten in place: saveInPlace() makes them durable, and the mtime may wait.
   Task<Errno> saveInPlace(kj::Own<File> file);  // the writes that are done
+  kj::Promise<Errno> verifyWrites(
+      kj::Own<File> file);  // syncs those, to find out whether any is lost
   Task<Errno> publishForName(kj::Own<File> file);
-  // Before the file gets a name (O3): also across the end of a session. Fails for a loss that has not been reported.
+  // Before the file gets a name (O3): also across the end of a session. Fails for a loss that no fsync of it has reported.
   Task<Errno> makeDurable(kj::Own<File> file, bool dataOnly);
   // The writes that are done, and the metadata changes before them.
 
  private:
   using Which = PendingIo::Which;
+  using Rows = std::span<const Contents::Publish::Row>;
 
   Task<Errno> publishAnswered(kj::Own<File> file);
-  Task<Errno> syncStamps(kj::Own<File> file);
-  Task<Errno> publishRows(kj::Own<File> file);
+  // These REQUIRE the commit lock, and are awaited through their guard.
+  Task<Errno> syncStores(LeaseGuard& guard);
+  Task<Errno> publishPending(LeaseGuard& guard, const Contents::Publish& pending, Time& mtime);
+  // mtime: becomes the name server's.
+  kj::Promise<Errno> sendRows(LeaseGuard& guard, const Contents::Publish& pending, Rows rows,
+                              uint64_t size, Time& mtime);
+
   Task<Errno> saveBytes(kj::Own<File> file);
   // Those in places that the name server knows.
 

@@ -102,7 +102,7 @@ Task<void> LeaseRecalls::giveBack(kj::Own<File> file) {
   auto sequence = file->leaseSequence();
   auto signs = kj::Promise<void>(sayReleasing(kj::addRef(*file))).eagerlyEvaluate(nullptr);
   Backoff backoff(env_, 50, 1000);
-  auto syncFollows = kj::heap<File::SyncExpected>(*file);
+  file->io().expectSync(PendingIo::Which::WRITES);
   files_.window().hurry();
   // What was answered ahead rests on the lease until it is applied: should the name server be killed first, it is claimed again.
   co_await oplog_.caughtUp();
@@ -122,7 +122,6 @@ Task<void> LeaseRecalls::giveBack(kj::Own<File> file) {
     co_await backoff.wait();
   }
   signs = nullptr;
-  syncFollows = nullptr;
   // Without a wait since it was found clean.
   if (file->lease().era() == era) {
     bool pages = file->kernel().cache().present;

@@ -3,19 +3,15 @@
 #include "common/cluster/versions.h"
 #include "fuse-client/file/rows.h"
 
-// Checks are continuations, not coroutines: KJ runs a continuation when its result is fetched, whereas
-// other events may run between a coroutine's end and its caller.
-
 namespace dfs {
 
 LeasedFile::LeasedFile(File& file, kj::Own<LeaseUse> use, Mutations& mutations,
                        MetadataClient& metadata, FileTable& files, Flusher& flusher)
-    : mutations_(mutations),
+    : LeaseGuard(file, kj::mv(use)),
+      mutations_(mutations),
       metadata_(metadata),
       files_(files),
-      flusher_(flusher),
-      file_(kj::addRef(file)),
-      use_(kj::mv(use)) {}
+      flusher_(flusher) {}
 
 LeasedFile LeasedFile::share() {
   KJ_REQUIRE(valid(), "a lost lease cannot be shared", file_->ino());
@@ -23,11 +19,8 @@ LeasedFile LeasedFile::share() {
 }
 
 bool LeasedFile::valid() const {
-  return use_.get() != nullptr && use_->good() && (source_ == nullptr || source_->valid());
-}
-
-kj::Promise<Errno> LeasedFile::wait(Task<void> work) {
-  return kj::Promise<void>(kj::mv(work)).then([this]() { return status(); });
+  return holdsLease() && rollbacks_.value_or(file_->rollbacks()) == file_->rollbacks() &&
+         (source_ == nullptr || source_->valid());
 }
 
 // --- locks ---
@@ -83,6 +76,7 @@ void LeasedFile::unlock() {
 
 void LeasedFile::beginChange(Growth* growth) {
   ++file_->changes_;
+  if (!rollbacks_) rollbacks_ = file_->rollbacks();
   file_->contents_.map().setTracksHoles(supports(metadata_.view().format, Feature::SHARED_UNITS));
   if (growth != nullptr) growth->goesOn(*file_);
 }
@@ -136,12 +130,12 @@ void LeasedFile::addCharge(QuotaCharge charge) {
 }
 
 void LeasedFile::addUnsynced(Written written, uint64_t storeWritesBefore) {
-  contents().addWritten(kj::mv(written), storeWritesBefore);
+  KJ_REQUIRE(holdsLease(), "a file is changed without its lease", file_->ino());
+  file_->contents_.addWritten(kj::mv(written), storeWritesBefore);
 }
 
-void LeasedFile::replaceBlock(uint64_t index, BlockId unshared) {
+void LeasedFile::replaceBlock(BlockId unshared) {
   if (unshared.value != 0) contents().addReplaced(unshared);
-  contents().map().replaced(index);
 }
 
 void LeasedFile::blockWritten(uint64_t index, BlockId block, const BlockUpdate& change) {
@@ -161,7 +155,7 @@ void LeasedFile::moveFirstBlock(BlockId copy, uint64_t epoch) {
   if (contents().isProvisional()) {
     contents().abandonProvisional(epoch);
   } else {
-    replaceBlock(0, map().blockOf(0));  // a commit has taken it meanwhile
+    replaceBlock(map().blockOf(0));  // a commit has taken it meanwhile
   }
   blockWritten(0, copy, {});
 }

@@ -1,16 +1,15 @@
 #pragma once
-// The guard under which one operation changes a file. It keeps the lease from being released, takes
-// the file's locks in order, and revalidates the lease after each wait. Others can only read a File's
+// The LeaseGuard under which one operation changes a file. It also takes the file's locks, in order. Others can only read a File's
 // contents, load them from the name server, or drop them with the lease.
 //
 // A lease in use is still lost when its session ends. The stores would accept what the operation
-// sends afterwards as the next session's (C3), so it must stop at once.
+// sends afterwards as the next session's (C3), so it must stop at once. So must a change that has
+// begun when the file is rolled back (Y13), since it builds on the block list from before.
 //
 // Thread: the loop's. Owner: a coroutine's frame; FileLeases makes it. It must outlive the promises
 // that it returns, and not move while one is pending. Offsets and sizes are in bytes.
 // Invariants:
-//   1. Its promises yield IO if the lease was lost. The check runs in the event-loop turn that resumes
-//      the caller, so after any other result the lease is valid until the caller's next co_await.
+//   1. All its promises are checked like those of wait().
 //   2. Lock order: the lease, the I/O lock, then the commit lock or block locks. Of two files, the
 //      lower inode number comes first. They are released in reverse.
 //   3. Changing the contents without a valid lease is a bug, and throws.
@@ -18,33 +17,24 @@
 #include "common/cluster/block_update.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/flusher.h"
+#include "fuse-client/file/lease_guard.h"
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/meta/mutations.h"
 
 namespace dfs {
 
-class LeasedFile {
+class LeasedFile final : public LeaseGuard {
  public:
   LeasedFile(File& file, kj::Own<LeaseUse> use, Mutations& mutations, MetadataClient& metadata,
              FileTable& files, Flusher& flusher);
-  // use: null if the lease was refused. Such a guard takes locks, but is never valid.
+  // Without a use it still takes locks.
   LeasedFile(LeasedFile&&) = default;
   KJ_DISALLOW_COPY(LeasedFile);
   LeasedFile share();  // another guard on the same lease, without locks. REQUIRES: valid()
 
-  File& file() { return *file_; }
   const BlockMap& map() const { return file_->map(); }
   StoragePolicy policy() const { return file_->contents().policy(); }
-  bool valid() const;
-
-  // --- waiting for other work (invariant 1). T is Errno or an Outcome.
-  template <typename T> kj::Promise<T> wait(kj::Promise<T> work) {
-    return work.then([this](T&& result) { return valid() ? kj::mv(result) : T(Errno::IO); });
-  }
-  template <typename T> kj::Promise<T> wait(Task<T> work) {
-    return wait(kj::Promise<T>(kj::mv(work)));
-  }
-  kj::Promise<Errno> wait(Task<void> work);
+  bool valid() const override;
 
   // --- locks. onlyEra: unless it is 0, a lease of any other era yields IO too.
   enum class Mode { SHARED, EXCLUSIVE };
@@ -70,7 +60,8 @@ class LeasedFile {
   void restoreMtime(const Time& mtime);
   void addCharge(QuotaCharge charge);                             // of a write that is complete
   void addUnsynced(Written written, uint64_t storeWritesBefore);  // as Contents::addWritten
-  void replaceBlock(uint64_t index, BlockId unshared);
+  // Unlike the others it only REQUIRES: holdsLease()
+  void replaceBlock(BlockId unshared);
   // Before blockWritten() with a new block. unshared: the old one, unless there is none or it is shared.
   void blockWritten(uint64_t index, BlockId block, const BlockUpdate& change);
   void setProvisional(BlockId block) { contents().setProvisional(block); }  // J3
@@ -98,7 +89,6 @@ class LeasedFile {
   // Each is synced, and replaces the block of the row with that index (J7).
 
  private:
-  Errno status() const { return valid() ? Errno::OK : Errno::IO; }
   Contents& contents();  // invariant 3
   void markDirty();
   void takeResult(const Applied& applied);
@@ -110,9 +100,8 @@ class LeasedFile {
   FileTable& files_;
   Flusher& flusher_;
   const LeasedFile* source_ = nullptr;  // of a clone, if that is another file
+  std::optional<uint32_t> rollbacks_;   // of the file, at beginChange()
   // In lock order.
-  kj::Own<File> file_;
-  kj::Own<LeaseUse> use_;
   kj::Own<FifoLock::Hold> ioLock_;
   kj::Own<FifoLock::Hold> commitLock_;
 };

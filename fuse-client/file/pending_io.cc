@@ -4,9 +4,10 @@
 
 namespace dfs {
 
-PendingIo::Request::Request(PendingIo& io, uint64_t offset, uint64_t bytes, Kind kind)
+PendingIo::Request::Request(PendingIo& io, uint64_t offset, uint64_t bytes, Kind kind,
+                            WriteMode* mode)
     : io_(kj::addRef(io)), id_(io.next_++) {
-  io.requests_[id_] = {offset, offset + bytes, offset + bytes, kind};
+  io.requests_[id_] = {offset, offset + bytes, offset + bytes, kind, mode};
   io.unanswered_.insert(id_);
   io.cachedReads_ += kind == Kind::CACHED_READ;
   if (kind == Kind::WRITE) io.markOverwritten(offset, offset + bytes);
@@ -155,6 +156,18 @@ Task<void> PendingIo::done(Which which, uint64_t from, uint64_t end, uint64_t be
   for (auto id : now) {
     while (requests_.contains(id)) co_await changed_.next();
   }
+}
+
+void PendingIo::expectSync(Which which) {
+  findAny(which, 0, kNoEnd, [](uint64_t, const Range& range) {
+    if (range.mode != nullptr) range.mode->isSyncWaiting = true;
+    return false;
+  });
+}
+
+Task<void> PendingIo::doneForSync(Which which) {
+  expectSync(which);
+  return done(which);
 }
 
 uint64_t PendingIo::endBefore(uint64_t size, uint64_t request) const {

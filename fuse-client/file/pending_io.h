@@ -6,6 +6,7 @@
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
+#include "fuse-client/file/write_mode.h"
 #include "fuse-client/file/write_window.h"
 
 #include <kj/refcount.h>
@@ -27,7 +28,8 @@ class PendingIo final : public kj::Refcounted {
   class Request {
     // A read or write, until it is done.
    public:
-    Request(PendingIo& io, uint64_t offset, uint64_t bytes, Kind kind);
+    Request(PendingIo& io, uint64_t offset, uint64_t bytes, Kind kind, WriteMode* mode = nullptr);
+    // mode: of a write, and outlives it.
     ~Request() noexcept(false);
     KJ_DISALLOW_COPY(Request);
     uint64_t id() const { return id_; }
@@ -57,6 +59,9 @@ class PendingIo final : public kj::Refcounted {
   Task<void> writesAnswered();  // those that are under way now
   Task<void> done(Which which, uint64_t from = 0, uint64_t end = kNoEnd, uint64_t before = kNoEnd);
   // Those of that range that are under way now, and came before that one.
+  void expectSync(Which which);  // those under way may carry the sync that will follow them (Y2)
+  Task<void> doneForSync(Which which);  // expectSync(), then done()
+  bool anyBefore(uint64_t request) const { return !idle() && requests_.begin()->first < request; }
   bool idle() const { return requests_.empty(); }
   bool any(Which which, uint64_t from = 0, uint64_t end = kNoEnd) const;
   bool allAnswered() const { return unanswered_.empty(); }
@@ -82,6 +87,7 @@ class PendingIo final : public kj::Refcounted {
     uint64_t from, end;
     uint64_t fileEnd;  // the file reaches at least there with it
     Kind kind;
+    WriteMode* mode;
     bool early = false;  // the kernel has its answer, and the storage daemons not yet all of it
     bool served = false;
     bool overwritten = false;

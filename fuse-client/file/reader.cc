@@ -86,6 +86,13 @@ bool Reader::isCurrent(const Operation& op, const ResolvedMap& map) const {
          op.pages.mayAnswer(op.fileSize);
 }
 
+bool Reader::mayShowLostWrites(const File& file, const std::vector<ReadSlice>& slices) const {
+  // Where a lost write has extended a row, the block has nothing, or bytes that were cut off (Y13).
+  auto isUnpublished = [&file](auto& slice) { return file.map().dirty().contains(slice.index); };
+  return leases_ != nullptr && std::ranges::any_of(slices, isUnpublished) &&
+         file.contents().mayHaveLostWrites(session_.view());
+}
+
 Task<void> Reader::holdOffWriters(Operation& op) {
   if (op.needsLease()) {
     op.leaseAtRestarts = Operation::kNever;
@@ -126,6 +133,11 @@ Task<ReadResult> Reader::readBlocks(Operation& op, ResolvedMap& map) {
   }
   auto data = co_await fetch(op, map, version);
   if (map.holdsLease()) co_await session_.whenValid();
+  if (isCurrent(op, map) && map.isLeased() && mayShowLostWrites(op.file, slices)) {
+    co_await leases_->verifyWrites(op.file);  // the file keeps its errors
+    map.expire();
+    co_return Errno::AGAIN;
+  }
   if (data.err() != Errno::NO_BLOCK) co_return kj::mv(data);
   if (isCurrent(op, map)) {
     maps_.invalidate(op.file.ino());  // C9

@@ -37,13 +37,14 @@ class Reader {
   Task<void> holdOffWriters(Operation& op);  // those that have overtaken the read
 
   Task<ReadResult> readBlocks(Operation& op, ResolvedMap& map);
-  // Expires the map, so that read() restarts, if a block is missing or the kernel must first learn
-  // the file's size.
+  // Expires the map, so that read() restarts, if a block is missing, unsynced writes may be lost, or
+  // the kernel must first learn the file's size.
 
   kj::Promise<ReadResult> fetch(const Operation& op, const ResolvedMap& map,
                                 const DataVersion& version);
   Task<ReadResult> fetchUnleased(InodeId ino, ReadAhead::Request request, const BlockMap& map);
   bool isCurrent(const Operation& op, const ResolvedMap& map) const;
+  bool mayShowLostWrites(const File& file, const std::vector<ReadSlice>& slices) const;
 
   Env& env_;
   Session& session_;

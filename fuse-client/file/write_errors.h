@@ -37,6 +37,9 @@ class WriteErrors {
   bool failsReads() const { return failsReads_; }                        // U10
   bool isOfCrash() const { return isOfCrash_ && ofFile_ != Errno::OK; }  // U7
   bool isDue() const { return unreported() || isOfCrash(); }
+  bool isDueToMount() const {
+    return !ofHandles_.empty() || isOfCrash() || (ofFile_ != Errno::OK && !hasFailedMountSync_);
+  }
   bool unreported() const { return ofFile_ != Errno::OK && !reported_; }
 
   Errno report(FileHandle handle = 0) {
@@ -55,12 +58,19 @@ class WriteErrors {
     return own != Errno::OK ? own : shared;
   }
   Errno takeForMount(bool isFsync) {
-    // For an fsync of the root, or an unmount.
+    // For an fsync of the root, or an unmount. The error stays for the file's own fsync.
     if (isOfCrash()) {
       auto err = report();  // perhaps to a close already, which programs often ignore
       return isFsync && !std::exchange(hasFailedMountSync_, true) ? ofFile_ : err;
     }
-    return (isFsync ? any() : unreported()) ? takeForSync(0) : Errno::OK;
+    if (!(isFsync ? isDueToMount() : unreported())) return Errno::OK;
+    reported_ = hasFailedMountSync_ = true;
+    return ofHandles_.empty() ? ofFile_ : ofHandles_.begin()->second;
+  }
+  Errno reportForName() {
+    // Before a link or rename (O3). Whoever else has heard of the error may be another program.
+    reported_ |= !isOfCrash();
+    return ofFile_;
   }
   void released(FileHandle handle) { ofHandles_.erase(handle); }
   void discarded() {
@@ -95,7 +105,7 @@ class WriteErrors {
   bool reported_ = false;
   bool isOfCrash_ = false;
   bool failsReads_ = false;
-  bool hasFailedMountSync_ = false;  // an error of a crash does so once
+  bool hasFailedMountSync_ = false;  // the file's error does so once
 };
 
 }  // namespace dfs

@@ -59,6 +59,7 @@ class WriteJournal {
   uint64_t mark() const { return completions_; }
   void trim(uint64_t mark);
   // What was complete at that mark is durable.
+  void clear() { entries_.clear(); }
 
   bool empty() const { return entries_.empty(); }
   size_t size() const { return entries_.size(); }

@@ -234,9 +234,6 @@ void releasedir(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
   opsOf(req).releasedir(fi->fh);
   fuse_reply_err(req, 0);
 }
-void fsyncdir(fuse_req_t req, fuse_ino_t ino, int dataOnly, fuse_file_info*) {
-  with(req, [&](FuseOps& o, Request& r) { return o.fsync(r, o.inode(ino), dataOnly != 0); });
-}
 void statfs(fuse_req_t req, fuse_ino_t ino) {
   with(req, [&](FuseOps& o, Request& r) { return o.statfs(r, o.inode(ino)); });
 }
@@ -290,7 +287,7 @@ fuse_lowlevel_ops makeTable() {
   t.readdir = readdir;
   t.readdirplus = readdirPlus;
   t.releasedir = releasedir;
-  t.fsyncdir = fsyncdir;
+  t.fsyncdir = fsync;
   t.statfs = statfs;
   t.fallocate = fallocate;
   t.lseek = lseek;

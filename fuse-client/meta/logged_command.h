@@ -33,8 +33,8 @@ struct LoggedCommand {
 };
 
 struct ReplayResult {
-  bool isComplete =
-      false;  // else steps were left out or went to another name; the log has their paths
+  std::set<InodeId> lost =
+      {};  // by steps that were left out or went to another name; the log has their paths
   std::set<InodeId> unprotected = {};  // a change of their mode or owner was left out
 };
 

@@ -43,7 +43,7 @@ Task<ReplayResult> MetadataReplay::run() {
   // This waits until the old session's leases have passed on, and with them its locks.
   co_await server_.stateOf(steps_.front().versions.front().ino);
   co_await dropApplied();
-  bool isComplete = true;
+  std::set<InodeId> lost;
   for (auto& step : steps_) {
     for (auto& one : step.versions) versions_.try_emplace(one.ino, one.before);
     modes_.try_emplace(step.subject, step.modeBefore);
@@ -53,7 +53,7 @@ Task<ReplayResult> MetadataReplay::run() {
       err = co_await repeat(step);
     }
     if (err == Errno::OK) continue;
-    isComplete = false;
+    for (auto& one : step.versions) lost.insert(one.ino);
     auto what = step.root().asReader().getDo();
     if (setsMode(what) || setsOwner(what)) unprotected_.insert(step.subject);
     auto last = co_await askLastUse(session_, step.subject, WorkOrigin());
@@ -63,8 +63,11 @@ Task<ReplayResult> MetadataReplay::run() {
            last.path.c_str(), nameOf(err));
   }
   co_await logDiverted();
-  co_return ReplayResult{.isComplete = isComplete && diverted_.empty(),
-                         .unprotected = kj::mv(unprotected_)};
+  for (auto& step : steps_) {
+    if (step.root().getDo().isCreate() && diverted_.contains(step.subject))
+      lost.insert(entryOf(step).first);
+  }
+  co_return ReplayResult{.lost = kj::mv(lost), .unprotected = kj::mv(unprotected_)};
 }
 
 Task<void> MetadataReplay::dropApplied() {

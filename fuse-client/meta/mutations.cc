@@ -166,7 +166,8 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
     }
     if (err == Errno::OK) {
       change->answered(command.asReader(), answer);
-      if (answer.getIndex() != 0) oplog_.noteUnsynced(answer.getIndex());
+      if (answer.getIndex() != 0 && answer.getOutcome().getErr() == Errno::OK)
+        oplog_.noteUnsynced(answer.getIndex(), command, InodeId(answer.getOutcome().getIno()));
       takeGrant(answer, fulfiller->isWaiting());
       question.answered(answer);
       Applied applied;

@@ -10,6 +10,8 @@ namespace {
 constexpr uint64_t kAheadMs = 50;
 constexpr size_t kHurryBytes = 128u << 10;  // of commands that wait: they are sent at once
 constexpr size_t kHurryCommands = kOrderedMax / 2;
+constexpr size_t kUnsyncedInodesMax =
+    16'384;  // then a sync is asked for, so that they can be forgotten
 
 }  // namespace
 
@@ -129,21 +131,44 @@ Task<void> OpLog::sendSome() {
   KJ_IF_MAYBE(answer, tried.value) {
     batchMax_ = answer->getBatchMax();
     cache_.changed(answer->getCount());
-    if (answer->getIndex() != 0) noteUnsynced(answer->getIndex());
     if (!answer->getKeep()) cache_.invalidateAll();
     auto worst = answer->getErr();
-    for (auto err : answer->getOutcomes()) worst = err == Errno::OK ? worst : err;
+    auto outcomes = answer->getOutcomes();
+    for (auto err : outcomes) worst = err == Errno::OK ? worst : err;
     if (worst != Errno::OK) refused(count, nameOf(worst));
+    for (uint32_t i = 0; i < count; ++i) {
+      auto err = i < outcomes.size() ? outcomes[i] : answer->getErr();
+      takeOutcome(queue_[i]->logged, err, answer->getIndex());
+    }
   }
-  KJ_IF_MAYBE(failure, tried.failure) refused(count, failure->getDescription());
+  KJ_IF_MAYBE(failure, tried.failure) {
+    refused(count, failure->getDescription());
+    for (size_t i = 0; i < count; ++i) markLost(queue_[i]->logged);
+  }
   answered(count);
+}
+
+void OpLog::takeOutcome(LoggedCommand& logged, Errno err, uint64_t index) {
+  if (err != Errno::OK) return markLost(logged);
+  if (index != 0) addUnsynced(index, logged.root(), logged.subject);
+}
+
+void OpLog::markLost(LoggedCommand& logged) {
+  for (auto& one : logged.versions) unsynced_.markLost(one.ino);
+}
+
+void OpLog::countLoss() {
+  ++losses_;
+  hasUnreportedLoss_ = true;
+  unsynced_.markLost(kWholeMount);
 }
 
 void OpLog::refused(size_t count, kj::StringPtr why) {
   KJ_LOG(ERROR, "the name server refused metadata changes that were already acknowledged", count,
          why);
-  ++losses_;
-  if (!inDoubt()) contradicted_ += count;  // else they rest on what a power cut has taken
+  // Else they may rest on what a power cut has taken.
+  if (!inDoubt() && !hasUnreportedLoss_) contradicted_ += count;
+  countLoss();
   cache_.invalidateAll();
 }
 
@@ -161,29 +186,75 @@ void OpLog::answered(size_t count) {
 
 // --- durability ---
 
-void OpLog::noteUnsynced(uint64_t index) {
-  unsynced_ = session_.term();
-  unsynced_.index = index;
-  unsyncedConnection_ = session_.connection();
+void OpLog::noteUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject) {
+  addUnsynced(index, command, subject);
   record();
 }
 
+void OpLog::addUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject) {
+  auto changed = traitsOf(command.getDo()).changed();
+  if (changed.empty()) return;  // access times are not promised
+  if (subject) changed.push_back(subject);
+  auto at = session_.term();
+  at.index = index;
+  for (auto ino : changed) unsynced_.add(at, ino);
+  if (unsynced_.size() >= kUnsyncedInodesMax) syncInBackground();
+}
+
+void OpLog::syncInBackground() {
+  if (std::exchange(syncsInBackground_, true)) return;
+  kj::Promise<Errno> synced = durable();
+  tasks_.add(synced.ignoreResult().attach(kj::defer([this]() { syncsInBackground_ = false; })));
+}
+
 Task<Errno> OpLog::durable() {
-  if (!session_.delays()) co_return Errno::OK;
-  auto made = unsynced_;
+  if (!empty()) co_await caughtUp();
+  auto spans = unsynced_.spans();
+  if (spans.empty() && session_.delays()) co_return co_await askSync({});  // for others' changes
+  for (auto& span : spans) {
+    auto err = co_await confirm(span);
+    if (err != Errno::OK) co_return err;
+  }
+  co_return Errno::OK;
+}
+
+Task<Errno> OpLog::askSync(Moment made) {
   auto answer =
-      co_await askAfter<schema::Session::SyncResults>([made](schema::Session::Client& session) {
+      co_await session_.ask<schema::Session::SyncResults>([made](schema::Session::Client& session) {
         auto request = session.syncRequest();
         toWire(made, request.initMade());
         return request;
       });
-  if (answer.getErr() == Errno::IO) {
-    KJ_LOG(ERROR, "unsynced metadata changes of this mount are lost: the name server lost power");
-  }
-  KJ_DEFER(record());
-  if (unsynced_ == made) unsynced_ = Moment();
-  if (std::exchange(lossesReported_, losses_) != losses_) co_return Errno::IO;
   co_return answer.getErr();
+}
+
+Task<Errno> OpLog::confirm(UnsyncedChanges::Span span) {
+  auto err = co_await askSync(span.last);
+  KJ_DEFER(record());
+  if (err == Errno::OK) unsynced_.confirm(span.last);
+  if (err != Errno::IO) co_return err;
+  // The log has lost its tail. A binary search finds where, so that no other change is reported.
+  auto kept = span.last;
+  kept.index = span.firstIndex - 1;
+  for (auto lostIndex = span.last.index; kept.index + 1 < lostIndex;) {
+    auto middle = kept;
+    middle.index += (lostIndex - kept.index) / 2;
+    err = co_await askSync(middle);
+    if (err != Errno::OK && err != Errno::IO) co_return err;
+    (err == Errno::OK ? kept.index : lostIndex) = middle.index;
+  }
+  unsynced_.confirm(kept);
+  if (unsynced_.loseAfter(kept)) {
+    KJ_LOG(ERROR, "unsynced metadata changes of this mount are lost: the name server lost power");
+    hasUnreportedLoss_ = true;
+  }
+  co_return Errno::OK;
+}
+
+bool OpLog::takeUnreportedLoss() {
+  if (!std::exchange(hasUnreportedLoss_, false)) return false;
+  record();
+  return true;
 }
 
 // --- reconnects ---
@@ -205,7 +276,8 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
     tasks_.add(runReplay(kj::mv(KJ_ASSERT_NONNULL(replay)), kj::mv(commands)));
   } else if (!queue_.empty()) {
     KJ_LOG(ERROR, "the last metadata changes are lost with their session", queue_.size());
-    ++losses_;
+    countLoss();
+    for (auto& one : queue_) markLost(one->logged);
   }
   forgetRecords(queue_.size());
   queue_.clear();
@@ -218,15 +290,24 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
 Task<void> OpLog::runReplay(Replay replay, std::vector<LoggedCommand> commands) {
   replaying_ = true;
   cache_.setSuspended(true);
-  ReplayResult result;
+  ReplayResult result;  // if the replay fails, all is lost
+  for (auto& logged : commands) {
+    for (auto& one : logged.versions) result.lost.insert(one.ino);
+  }
+  for (auto ino : result.lost) unsynced_.markAtRisk(ino);
   KJ_DEFER(cache_.setSuspended(false));
-  KJ_DEFER(losses_ += !result.isComplete; replaying_ = false; record(); moved_.wake());
+  KJ_DEFER(endReplay(result));
   result = co_await replay(kj::mv(commands));
   unprotected_ = kj::mv(result.unprotected);
-  for (auto ino : std::exchange(atRisk_, {})) {
-    if (!result.isComplete) lostChanges_.insert(ino);
-    if (!lostChanges_.contains(ino)) recorder_.erase(RecordKind::LOST_CHANGE, ino.value);
-  }
+}
+
+void OpLog::endReplay(const ReplayResult& result) {
+  if (!result.lost.empty()) countLoss();
+  for (auto ino : result.lost) unsynced_.markLost(ino);
+  unsynced_.endRisk();
+  replaying_ = false;
+  record();
+  moved_.wake();
 }
 
 // --- remounts and crashes ---
@@ -238,8 +319,8 @@ void OpLog::record(LoggedCommand& logged) {
 
 void OpLog::record() {
   recorder_.put<schema::ClientState>(RecordKind::OP_LOG, 0, [this](auto to) {
-    toWire(unsynced_, to.initUnsyncedMetadata());
-    to.setHasLostMetadata(hasUnreportedLoss() || replaying_);  // a replay is not repeated
+    toWire(unsynced_.oldestSpanEnd(), to.initUnsyncedMetadata());
+    to.setHasLostMetadata(hasUnreportedLoss_ || replaying_);  // a replay is not repeated
     if (!inherited_.empty())
       fillNumbers(to.initCrash().initLockedFiles(inheritedLocks_.size()), inheritedLocks_);
   });
@@ -260,14 +341,12 @@ void OpLog::addInherited(schema::Session::TakeOverParams::Builder to) {
 
 void OpLog::inheritedApplied(schema::Session::TakeOverResults::Reader answer) {
   if (inherited_.empty()) return;
-  noteUnsynced(answer.getIndex());
-  for (auto err : answer.getOutcomes()) {
-    if (err == Errno::OK) continue;
-    refused(inherited_.size(), nameOf(err));
-    recordRiskOfInherited();
-    lostChanges_.merge(std::exchange(atRisk_, {}));
-    break;
-  }
+  auto outcomes = answer.getOutcomes();
+  auto worst = Errno::OK;
+  for (auto err : outcomes) worst = err == Errno::OK ? worst : err;
+  if (worst != Errno::OK) refused(inherited_.size(), nameOf(worst));
+  for (uint32_t i = 0; i < inherited_.size(); ++i)
+    takeOutcome(inherited_[i], i < outcomes.size() ? outcomes[i] : Errno::OK, answer.getIndex());
   forgetRecords(inherited_.size());
   inherited_.clear();
   done_ = added_;
@@ -281,42 +360,25 @@ void OpLog::awaitInherited(Replay replay) {
 Task<void> OpLog::finishInherited(Replay replay) {
   co_await session_.whenAttached();
   if (inherited_.empty()) co_return;
-  recordRiskOfInherited();
   auto count = inherited_.size();
   tasks_.add(runReplay(kj::mv(replay), std::exchange(inherited_, {})));
   forgetRecords(count);
   done_ = added_;
 }
 
-void OpLog::recordRiskOfInherited() {
-  atRisk_.insert(root_);
-  for (auto& logged : inherited_) {
-    for (auto& one : logged.versions) atRisk_.insert(one.ino);
-  }
-  for (auto ino : atRisk_) recorder_.putKey(RecordKind::LOST_CHANGE, ino.value);
-}
-
-bool OpLog::takeLostChange(InodeId ino) {
-  if (lostChanges_.erase(ino) == 0) return false;
-  if (!atRisk_.contains(ino)) recorder_.erase(RecordKind::LOST_CHANGE, ino.value);
-  return true;
+void OpLog::recordIn(Recorder recorder) {
+  recorder_ = recorder;
+  unsynced_.recordIn(recorder);
 }
 
 void OpLog::save(schema::ClientState::Builder to) const {
-  toWire(unsynced_, to.initUnsyncedMetadata());
-  to.setHasLostMetadata(losses_ != lossesReported_);
-  auto lost = to.initLostChanges(lostChanges_.size());
-  for (uint32_t i = 0; auto ino : lostChanges_) lost.set(i++, ino.value);
+  unsynced_.save(to);
+  to.setHasLostMetadata(hasUnreportedLoss_);
 }
 
 void OpLog::restore(schema::ClientState::Reader from) {
-  unsynced_ = fromWire(from.getUnsyncedMetadata());
-  losses_ = from.getHasLostMetadata() ? 1 : 0;
-  root_ = InodeId(from.getRoot());
-  for (auto ino : from.getLostChanges()) {
-    lostChanges_.emplace(ino);
-    recorder_.putKey(RecordKind::LOST_CHANGE, ino);
-  }
+  unsynced_.restore(from);
+  hasUnreportedLoss_ = from.getHasLostMetadata();
   for (auto saved : from.getCrash().getCommands())
     record(inherited_.emplace_back(LoggedCommand::restore(saved)));
   for (auto ino : from.getCrash().getLockedFiles()) inheritedLocks_.push_back(ino);

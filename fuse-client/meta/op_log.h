@@ -7,12 +7,13 @@
 //   1. What depends on queued commands comes after them: every other query and command of this mount, and the release of a lease.
 //   2. A command waits at most kAheadMs before it is sent, if the name server answers.
 //   3. What a crashed process had queued goes first, in the name of its session (U8).
-//   4. What a session leaves unanswered is replayed by the next. If some of it conflicts, durable() reports that, once.
+//   4. What a session leaves unanswered is replayed by the next. What conflicts counts as lost (Y14).
 //   5. The name server may change a command's time (A22) only in a batch that is the whole queue. A command that stayed behind would
 //      expect versions that never came about, and its replay would be dropped.
 
 #include "fuse-client/meta/logged_command.h"
 #include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/unsynced_changes.h"
 #include "fuse-client/remote/session.h"
 
 #include <deque>
@@ -46,20 +47,24 @@ class OpLog {
     return session_.ask<Results>(kj::mv(make), caughtUp());
   }
   uint64_t losses() const { return losses_; }  // moves when queued commands are dropped
-  bool hasUnreportedLoss() const { return losses_ != lossesReported_; }  // by durable()
   bool isNew(InodeId ino) const { return made_.count(ino) != 0; }
   // The name server may not know it yet.
   uint64_t oldestMs() const;  // bootMs of the first queued command; now if there is none
 
-  void noteUnsynced(
-      uint64_t index);  // of a change in the name server's log that is not on its disk yet
+  void noteUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject);
+  // It is in the name server's log, and not on its disk yet. subject: what it has created, moved or removed, if anything.
   Task<Errno> durable();
-  // All metadata that anybody has seen by now is on disk. IO, once: changes of this mount were lost.
-  bool allDurable() const { return empty() && unsynced_ == Moment(); }
-  bool inDoubt() const {
-    return unsynced_.name != 0 && unsyncedConnection_ != session_.connection();
-  }
-  // The name server may have lost unsynced changes in a power cut.
+  // All metadata that anybody has seen by now is on disk, except for lost changes, which are known by then.
+  bool allDurable() const { return empty() && unsynced_.size() == 0; }
+  bool inDoubt() const { return unsynced_.anyOutside(session_.term()); }
+  // The name server has restarted, and may have lost unsynced changes in a power cut.
+  void syncInBackground();  // unless that is under way
+
+  // Each of these reports a loss once (Y14).
+  bool takeLostChange(InodeId ino) { return unsynced_.takeLost(ino); }
+  // Of that inode or in that directory; for kWholeMount, anywhere.
+  bool takeUnreportedLoss();  // anywhere
+  bool hasUnreportedLoss() const { return hasUnreportedLoss_; }
 
   void addClaims(Claims& claims) const;  // last: it replaces the claims on new inodes
   using Replay = kj::Function<kj::Promise<ReplayResult>(std::vector<LoggedCommand>)>;
@@ -70,25 +75,29 @@ class OpLog {
     return contradicted_;
   }  // wrong predictions; there should be none
 
-  void save(schema::ClientState::Builder to) const;  // REQUIRES: empty()
+  void save(schema::ClientState::Builder to) const;  // REQUIRES: allDurable()
   void restore(schema::ClientState::Reader from);
-  void recordIn(Recorder recorder) { recorder_ = recorder; }
+  void recordIn(Recorder recorder);
   void addInherited(schema::Session::TakeOverParams::Builder to);  // from a crashed process
   void inheritedApplied(schema::Session::TakeOverResults::Reader answer);
   void awaitInherited(Replay replay);  // which repeats them if they cannot be taken over
-  bool takeLostChange(InodeId ino);
-  // A crash may have cost a change of that inode or in that directory; for the root, any change.
 
  private:
   struct Entry;
 
   Task<void> sendAll();
   Task<void> sendSome();
+  void addUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject);
+  void takeOutcome(LoggedCommand& logged, Errno err, uint64_t index);
+  void markLost(LoggedCommand& logged);
+  void countLoss();
   void refused(size_t count, kj::StringPtr why);
+  Task<Errno> askSync(Moment made);
+  Task<Errno> confirm(UnsyncedChanges::Span span);
   void answered(size_t count);  // the oldest ones
   Task<void> runReplay(Replay replay, std::vector<LoggedCommand> commands);
+  void endReplay(const ReplayResult& result);
   Task<void> finishInherited(Replay replay);
-  void recordRiskOfInherited();
   void predictVersions(LoggedCommand& logged, uint64_t VersionChange::*when);
   void record(LoggedCommand& logged);
   void forgetRecords(size_t count);  // of the oldest commands
@@ -109,16 +118,15 @@ class OpLog {
   uint64_t added_ = 0, done_ = 0;     // commands so far
   std::map<InodeId, uint32_t> made_;  // by commands in the queue
   bool replaying_ = false;            // the queue stays empty meanwhile
-  uint64_t losses_ = 0, lossesReported_ = 0;
+  uint64_t losses_ = 0;
+  bool hasUnreportedLoss_ = false;
   uint64_t contradicted_ = 0;
-  Moment unsynced_;                  // the last one
-  uint64_t unsyncedConnection_ = 0;  // on which its reply came
+  UnsyncedChanges unsynced_;
+  bool syncsInBackground_ = false;
   Recorder recorder_;
   std::vector<LoggedCommand> inherited_;  // they count in `added_`; the queue is empty meanwhile
   std::vector<uint64_t> inheritedLocks_;  // files that were locked while these were queued
-  InodeId root_;
-  std::set<InodeId> atRisk_;  // what they change, while they are replayed: a crash loses that
-  std::set<InodeId> lostChanges_, unprotected_;
+  std::set<InodeId> unprotected_;
 };
 
 }  // namespace dfs

@@ -36,15 +36,16 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> ReadCalls::read(FileHandle handle, uin
   bytes = kj::min(bytes, kReadBytesMax);
   if (offset >= kFileBytesMax || bytes == 0) return Result(kj::Array<kj::byte>());
   auto losses = open->file.losses();
+  auto era = open->file.recovering() ? 0 : session_.era();
   // Programs that use O_DIRECT, and the users of this library, do their own read-ahead.
   bool readsAhead = (how.cached || open->direct) && (open->flags & O_DIRECT) == 0;
   kj::Promise<Result> work = reader_.read(kj::addRef(open->file), offset, bytes, how, readsAhead);
   if (open->lockEra != 0) work = openFiles_.underLocks(handle, kj::mv(work));
-  return work.then([this, old = open->outlivedSession, lockEra = open->lockEra, losses,
+  return work.then([this, old = open->outlivedSession, lockEra = open->lockEra, losses, era,
                     file = kj::addRef(open->file)](Result&& result) mutable -> Result {
     if (lockEra != 0 && lockEra != session_.era()) return Errno::IO;  // not under the lock any more
-    // By the size that the kernel knows it would take what is lost for zeros.
-    if (losses != file->losses()) return Errno::IO;
+    // S3: the session has taken writes along. After a loss at the stores it has read what is left (Y13).
+    if (losses != file->losses() && era != session_.era()) return Errno::IO;
     // S3: a removed file that only the session that ended had held.
     if (old && result.err() == Errno::STALE) return Errno::IO;
     return kj::mv(result);

@@ -72,7 +72,7 @@ Task<Errno> RecoveredCopyWriter::copyPublished(const UnsavedFile& unsaved, FileH
   auto size = unsaved.contents.publishedSize();
   partial = !map.complete() || map.storedBytes() > kRecoveredBaseBytesMax;
   if (partial) co_return Errno::OK;
-  auto rows = map.rowsBeforeReplacement();
+  auto rows = map.publishedRows();
   for (auto& [index, row] : rows) {
     uint64_t start = index * map.blockBytes();
     if (start >= size) break;

@@ -12,8 +12,15 @@ Errno writeRefusal(const ResolvedHandle& open) {
   return open.lostLocks ? Errno::IO : open.file.errors().of(open.number);
 }
 
-bool isSynchronous(const ResolvedHandle& open) {
-  return (open.flags & (O_SYNC | O_DSYNC)) != 0;
+WriteMode writeModeOf(const ResolvedHandle& open, const WriteHow& how = {}) {
+  using Reply = WriteMode::Reply;
+  if ((open.flags & O_SYNC) == O_SYNC || (how.durable && !how.dataOnly))
+    return {Reply::AFTER_FSYNC};
+  if ((open.flags & O_DSYNC) != 0 || how.durable) return {Reply::AFTER_FDATASYNC};
+  // The kernel hears that set-id bits have gone only when no answered write is pending (V7).
+  bool wasSetId = (open.file.kernel().view().summary().mode & kSetIdBits) != 0;
+  bool waits = how.fromWriteback || (open.flags & O_DIRECT) != 0 || wasSetId;
+  return {waits ? Reply::WHEN_STORED : Reply::EARLY};
 }
 
 }  // namespace
@@ -53,14 +60,9 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
     return Result(Errno::IO);
   }
   if (auto err = writeRefusal(*open); err != Errno::OK && !how.fromWriteback) return Result(err);
-  how.dataOnly = (how.dataOnly || !how.durable) && (open->flags & O_SYNC) != O_SYNC;
-  how.durable = how.durable || isSynchronous(*open);
-  // The kernel hears that set-id bits have gone only when no answered write is pending (V7).
-  bool wasSetId = (open->file.kernel().view().summary().mode & kSetIdBits) != 0;
-  bool mayEarly = !how.durable && !how.fromWriteback && (open->flags & O_DIRECT) == 0 && !wasSetId;
   Requester requester{kj::mv(unprivileged), open->lockEra};
-  WriteRequest request{kj::addRef(open->file), offset,   kj::mv(data), how,
-                       kj::mv(requester),      mayEarly, open->direct};
+  WriteRequest request{kj::addRef(open->file),  offset,      kj::mv(data), how, kj::mv(requester),
+                       writeModeOf(*open, how), open->direct};
   if (part.get() != nullptr) request.growth = part->growth();
   bool old = open->outlivedSession;
   return writer_.write(kj::mv(request))
@@ -80,14 +82,18 @@ kj::Promise<Errno> WriteCalls::fallocate(FileHandle handle, SpaceChange change, 
   auto open = openFiles_.resolve(handle);
   if (!open.ok()) return open.err();
   if (auto err = writeRefusal(*open); err != Errno::OK) return err;
-  bool durable = isSynchronous(*open);
+  bool durable = writeModeOf(*open).isDurable();
+  auto losses = open->file.losses();
   kj::Promise<Errno> work =
       allocator_.fallocate(kj::addRef(open->file), change, {offset, offset + bytes}, keepSize,
                            {kj::mv(unprivileged), open->lockEra});
   work = openFiles_.underLocks(handle, kj::mv(work));
-  return work.then([this, durable, file = kj::addRef(open->file)](Errno err) mutable {
+  return work.then([this, durable, losses, file = kj::addRef(open->file)](Errno err) mutable {
     if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
-    return flusher_.publish(kj::mv(file));
+    auto published = flusher_.publish(kj::addRef(*file));
+    return published.then([losses, file = kj::mv(file)](Errno result) {
+      return losses == file->losses() ? result : Errno::IO;  // another commit has found a loss
+    });
   });
 }
 
@@ -118,7 +124,7 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::copyRange(FileHandle from, uint64_t f
   copy->bytes = bytes;
   // Locks of either file are of the session that there is now.
   copy->requester = {kj::mv(unprivileged), kj::max(source->lockEra, target->lockEra)};
-  copy->durable = isSynchronous(*target);
+  copy->mode = writeModeOf(*target);
   kj::Promise<Result> work = copier_.copyRange(kj::mv(copy));
   return openFiles_.underLocks(from, openFiles_.underLocks(to, kj::mv(work)));
 }
@@ -139,16 +145,22 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::cloneKept(InodeId from, uint64_t snap
 }
 
 kj::Promise<Errno> WriteCalls::fsync(InodeId ino, bool dataOnly, FileHandle handle) {
-  kj::Promise<Errno> work =
-      ino == refs_.root() ? syncer_.fsyncAll(ino) : syncer_.fsync(ino, dataOnly);
-  return detached(tasks_, kj::mv(work)).then([this, ino, handle](Errno err) {
+  bool isRoot = ino == refs_.root();
+  kj::Own<File> known;
+  KJ_IF_MAYBE(file, files_.findActive(ino)) known = kj::addRef(*file);
+  auto losses = known.get() == nullptr ? 0 : known->losses();
+  kj::Promise<Errno> work = isRoot ? syncer_.fsyncAll() : syncer_.fsync(ino, dataOnly);
+  return detached(tasks_, kj::mv(work)).then([=, this, known = kj::mv(known)](Errno err) {
     // Here, so that an fsync whose caller has gone clears nothing.
+    if (syncer_.takeLostChange(ino, handle, isRoot)) err = Errno::IO;
     KJ_IF_MAYBE(file, files_.find(ino)) {
       if (!files_.mayTakeError(*file, handle)) return Errno::IO;
       auto lost = file->errors().takeForSync(handle);
       files_.recordRisk(*file);
       if (lost != Errno::OK) return lost;
     }
+    // A concurrent fsync may have taken the error.
+    if (known.get() != nullptr && known->losses() != losses) return Errno::IO;
     if (files_.hasFailed(handle)) return Errno::IO;
     auto open = openFiles_.resolve(handle);
     return err == Errno::OK && open.ok() && open->lostLocks ? Errno::IO : err;

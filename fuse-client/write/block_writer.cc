@@ -65,9 +65,6 @@ struct BlockWriter::Updating {
   const bool keeps = plan.old.end > 0 && old == Old::KEPT && !change.overwrites(plan.old.end);
   bool isSmall = false;              // a new block is the first of a small file (J3)
   std::vector<Written> copied = {};  // the writes that have brought the old bytes to a new block
-
-  // Not after a loss that has brought the block before it back.
-  bool stands() const { return leased.valid() && leased.map().blockOf(index) == plan.old.block; }
 };
 
 BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
@@ -85,7 +82,8 @@ BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, Ker
       copier_(session, storage) {}
 
 Task<Outcome<uint32_t>> BlockWriter::write(LeasedFile& leased, uint64_t offset,
-                                           kj::ArrayPtr<const kj::byte> bytes, uint64_t hurries) {
+                                           kj::ArrayPtr<const kj::byte> bytes,
+                                           const WriteMode& mode, uint64_t hurries) {
   // As many as could be written; an error only if none could.
   uint32_t done = 0;
   Errno err = Errno::OK;
@@ -98,7 +96,7 @@ Task<Outcome<uint32_t>> BlockWriter::write(LeasedFile& leased, uint64_t offset,
     if (piece > kSmallWriteBytes)
       piece = std::min<uint64_t>(piece, kWriteBytesMax - from % kWriteBytesMax);
     bool deferred = hurries != WriteWindow::kHurried && piece == bytes.size();
-    QueuedWrites::Write one{from, bytes.slice(done, done + piece), deferred};
+    QueuedWrites::Write one{from, bytes.slice(done, done + piece), mode, deferred};
     err = co_await leased.wait(writeQueued(leased, at / blockBytes, one, hurries));
     if (err == Errno::OK) done += static_cast<uint32_t>(piece);
   }
@@ -168,6 +166,7 @@ Task<Errno> BlockWriter::updateOnBase(Updating& updating) {
   auto block = co_await blockIds_.supply({leased.policy()}).nextOn(old.block.chain(), upcoming);
   if (!block.ok()) co_return Errno::NOT_SUP;
   auto err = co_await send(updating, *block, old.end, old.block);
+  if (err == Errno::IO && leased.holdsLease()) blockIds_.discard({*block});
   if (err != Errno::NOT_SUP && err != Errno::NO_BLOCK) co_return err;
   blockIds_.discard({*block});  // an earlier try may have made it
   co_return Errno::NOT_SUP;
@@ -184,7 +183,7 @@ Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> 
   BlockSearch search(session_, blockIds_, {leased.policy(), updating.isSmall}, joinsRun, notOn);
   for (;;) {
     auto place = co_await search.next();
-    if (!updating.stands()) co_return Errno::IO;
+    if (!leased.valid()) co_return Errno::IO;
     auto err = place.err();
     updating.copied.clear();
     if (err == Errno::OK && updating.keeps)
@@ -193,7 +192,8 @@ Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> 
     auto clearFrom = extends ? old.end : leased.map().blockBytes();
     if (err == Errno::OK) err = co_await send(updating, place->block, clearFrom);
     bool mayExist = err == Errno::NO_BLOCK || err == Errno::NOT_SUP || err == Errno::AGAIN ||
-                    (err == Errno::NO_SPACE && updating.keeps);
+                    (err == Errno::NO_SPACE && updating.keeps) ||
+                    (err == Errno::IO && leased.holdsLease());
     if (place.ok() && mayExist) blockIds_.discard({place->block});
     if (!search.goesOn(place, err)) co_return err == Errno::NO_BLOCK ? Errno::IO : err;
   }
@@ -219,7 +219,10 @@ Task<void> BlockWriter::moveFirstBlock(LeasedFile& leased, bool isLocked) {
   auto holes = old.holes.empty() ? BlockCopier::Holes::NONE : BlockCopier::Holes::ALL;
   std::vector<Written> copied;
   auto err = co_await leased.wait(copier_.copy(leased, old, place->block, holes, copied));
-  if (!leased.valid()) co_return;
+  if (!leased.valid()) {
+    if (leased.holdsLease()) blockIds_.discard({place->block});
+    co_return;
+  }
   const auto* chain = session_.view().chain(old.block.chain());
   if (err == Errno::OK && !copied.empty() && chain != nullptr &&
       leased.map().blockOf(0) == old.block) {
@@ -236,22 +239,26 @@ Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearF
   auto& leased = updating.leased;
   auto& file = leased.file();
   auto index = updating.index;
-  if (!updating.stands()) co_return Errno::IO;
+  if (!leased.valid()) co_return Errno::IO;
   auto update = updating.change;
   update.block = block;
   update.base = base;
   update.clearFrom = clearFrom;
   update.validEnd = updating.keeps ? updating.plan.old.end : 0;
   // Only where it can save the sync's round trip.
-  update.sync = file.expectsSync() && !file.contents().hasUnsyncedOutside(block.chain()) &&
+  update.sync = update.sync && !file.contents().hasUnsyncedOutside(block.chain()) &&
                 !queued_.hasWaiting({file.ino(), index});
   auto before = file.contents().storeWrites();
   std::optional<StoragePolicy> newUnder;
   if (block != updating.plan.block && !update.hasBase()) newUnder = leased.policy();
   auto written = co_await storage_.writer().write(kj::mv(update), newUnder);
-  if (!updating.stands()) co_return Errno::IO;
+  if (!leased.valid()) {
+    // After a rollback. Bytes that it has overwritten in place can be read, so they need a sync (Y1).
+    if (written.ok() && leased.holdsLease()) leased.addUnsynced(kj::mv(*written), before);
+    co_return Errno::IO;
+  }
   if (!written.ok()) co_return written.err();
-  if (block != updating.plan.block) leased.replaceBlock(index, updating.plan.block);
+  if (block != updating.plan.block) leased.replaceBlock(updating.plan.block);
   leased.blockWritten(index, block, updating.change);
   if (newUnder) {
     if (updating.isSmall && session_.pools().classOf(block.chain()) == StorageClass::SSD)

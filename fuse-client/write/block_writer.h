@@ -2,7 +2,8 @@
 // Writes bytes into a file's blocks and keeps its block list in step: allocates blocks, copies shared ones (G7), moves off full chains
 // (R6), takes a growing file off the SSDs (J3), and waits for space that is about to be freed (P4).
 //
-// Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their references and bytes outlive them. IO: the session has ended.
+// Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their references and bytes outlive them. IO: the session has ended,
+// or the file was rolled back (Y13).
 
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
@@ -26,7 +27,7 @@ class BlockWriter {
   KJ_DISALLOW_COPY(BlockWriter);
 
   Task<Outcome<uint32_t>> write(LeasedFile& leased, uint64_t offset,
-                                kj::ArrayPtr<const kj::byte> bytes,
+                                kj::ArrayPtr<const kj::byte> bytes, const WriteMode& mode,
                                 uint64_t hurries = WriteWindow::kHurried);
   // hurries: for WriteWindow::departure(), of a write that may be deferred.
   enum class Old { KEPT, CLEARED };  // what else the block holds
@@ -34,6 +35,7 @@ class BlockWriter {
                            Old old = Old::KEPT, bool waitsForSpace = true);
   // REQUIRES: the block's lock; its row is known.
   // The row grows to change.end(), which with CLEARED must reach the row's end.
+  // change.sync is dropped where it would save nothing.
   // NOT_SUP: the row is unchanged, and plain writes must do the work.
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);
   bool awaitsSize(File& file, uint64_t end);

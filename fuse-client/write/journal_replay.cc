@@ -60,7 +60,8 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
 Task<Errno> JournalReplay::repeatChange(LeasedFile& leased, FileChange change) {
   if (change.bytes == 0) co_return Errno::OK;
   if (change.kind == FileChange::Kind::WRITE) {
-    auto written = co_await blocks_.write(leased, change.offset, change.data);
+    WriteMode mode;
+    auto written = co_await blocks_.write(leased, change.offset, change.data, mode);
     co_return written.ok() && *written < change.bytes ? Errno::IO : written.err();
   }
   auto index = change.offset / leased.map().blockBytes();

@@ -91,6 +91,7 @@ bool QueuedWrites::Entry::continues(const Entry& previous) const {
 
 QueuedWrites::Group QueuedWrites::Entry::gather() {
   Group group{BlockUpdate::write(write_.offset, write_.data)};
+  group.change.sync = write_.mode.carriesSync();
   DisjointWrites writes;
   writes.add(write_);
   gathered_ = true;
@@ -102,6 +103,7 @@ QueuedWrites::Group QueuedWrites::Entry::gather() {
     if (retried_ && !continued) break;
     if (!one.leased_.valid() || !writes.add(one.write_)) break;
     group.failsTogether &= continued;
+    group.change.sync |= one.write_.mode.carriesSync();
     one.gathered_ = true;
     last = &one;
   }

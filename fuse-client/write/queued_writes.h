@@ -24,6 +24,7 @@ class QueuedWrites {
   struct Write {
     uint32_t offset;
     kj::ArrayPtr<const kj::byte> data;
+    const WriteMode& mode;
     bool deferred = false;  // it is answered, and may wait for others
     BlockSpan span() const { return {offset, static_cast<uint32_t>(data.size())}; }
   };

@@ -73,12 +73,7 @@ Task<Outcome<uint64_t>> RangeCopier::copyBytes(Copy& copy, uint64_t bytes, Zeros
 
 kj::Promise<Outcome<uint32_t>> RangeCopier::write(Copy& copy, uint64_t offset,
                                                   kj::Array<kj::byte> data) {
-  return writer_.write({kj::addRef(*copy.to),
-                        offset,
-                        kj::mv(data),
-                        {.durable = copy.durable},
-                        copy.requester,
-                        !copy.durable});
+  return writer_.write({kj::addRef(*copy.to), offset, kj::mv(data), {}, copy.requester, copy.mode});
 }
 
 Task<Outcome<uint32_t>> RangeCopier::writeSparse(Copy& copy, uint64_t offset,

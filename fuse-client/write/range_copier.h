@@ -25,7 +25,7 @@ class RangeCopier {
     uint64_t toOffset;
     uint64_t bytes;
     Requester requester;
-    bool durable;
+    WriteMode mode;
   };
   Task<Outcome<uint64_t>> copyRange(kj::Own<Copy> copy);  // as Vfs::copyRange
 

@@ -19,7 +19,9 @@ WriteOrder orderOf(File& file, const WriteRequest& write) {
     // Writes that wait for the end of a recall come after the second half of a split append.
     if (file.lease().recalled()) return {Which::SERVED, Mode::EXCLUSIVE};
     // The end of the file is known once all earlier writes are answered, so it can be batched with them.
-    if (write.mayEarly) return {Which::UNANSWERED, Mode::SHARED};
+    // But those from before a rollback will fail, and must leave no gap.
+    if (write.mode.mayReplyEarly() && !file.hasRolledBackIo())
+      return {Which::UNANSWERED, Mode::SHARED};
     return {Which::WRITES, Mode::EXCLUSIVE};
   }
   // Overlapping writes go in order of arrival, even if the earlier one's caller has gone (C6).
@@ -95,7 +97,7 @@ kj::Promise<Outcome<uint32_t>> Writer::write(WriteRequest request) {
 Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   // Whoever waits for the write finds its error told.
   PendingIo::Request request(writing->file->io(), writing->offset, writing->data.size(),
-                             PendingIo::Kind::WRITE);
+                             PendingIo::Kind::WRITE, &writing->mode);
   files_.noteWriting(*writing->file);
   auto asked = writing->asked;
   auto era = session_.era();
@@ -201,7 +203,7 @@ void Writer::accept(LeasedFile& leased, Writing& writing, Extent extent, uint64_
     auto end = file.io().endBefore(file.map().size(), request);
     files_.recentWrites().add(file, end, extent.offset, extent.bytes);
   }
-  if (writing.how.durable) file.markSynced();
+  if (writing.mode.isDurable()) file.markSynced();
   writing.era = session_.era();
   if (!journals_.enabled()) return;
   auto size = static_cast<uint32_t>(extent.bytes.size());
@@ -213,11 +215,11 @@ Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Exte
                                       QuotaCharge charge, PendingIo::Request& request,
                                       Reply& reply) {
   auto& file = leased.file();
-  const auto& how = writing.how;
+  const auto& mode = writing.mode;
   bool throttled = journals_.overBudget();
   bool scattered = file.contents().quota() && file.io().earlyRuns() >= kChargedRunsMax;
   if (scattered) files_.window().hurry();
-  bool early = writing.mayEarly && !throttled && !scattered &&
+  bool early = mode.mayReplyEarly() && !throttled && !scattered &&
                extent.bytes.size() == writing.asked &&
                blocks_.roomFor(file, extent.offset, writing.asked);
   kj::Maybe<WriteWindow::Place> place;
@@ -228,14 +230,13 @@ Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Exte
       reply.give(writing.asked);
     });
   }
-  kj::Maybe<File::SyncExpected> syncFollows;
-  if (how.durable) syncFollows.emplace(file);
 
   bool deferred = reply.given() && !file.lease().recalled() && session_.delays() &&
                   (writing.asked <= kSmallWriteBytes ||
                    blocks_.awaitsSize(file, extent.offset + writing.asked));
   auto hurries = deferred ? writing.hurries : WriteWindow::kHurried;
-  auto done = co_await leased.wait(blocks_.write(leased, extent.offset, extent.bytes, hurries));
+  auto done =
+      co_await leased.wait(blocks_.write(leased, extent.offset, extent.bytes, mode, hurries));
   writing.complete(leased, done.ok() ? *done : 0);
   if (!done.ok()) co_return done.err();
   leased.addCharge(kj::mv(charge));
@@ -245,12 +246,12 @@ Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Exte
     co_await leased.lockCommits();  // a running commit may free enough journal memory
     leased.unlock();
   }
-  if (how.durable || (throttled && journals_.overBudget())) {
-    auto err = co_await leased.sync(how.dataOnly && !throttled);
+  if (mode.isDurable() || (throttled && journals_.overBudget())) {
+    auto err = co_await leased.sync(mode.reply == WriteMode::Reply::AFTER_FDATASYNC && !throttled);
     if (err != Errno::OK) co_return err;
   }
   // What a mapping's last page holds past the end of the file counts as written.
-  if (how.fromWriteback && *done == extent.bytes.size()) co_return writing.asked;
+  if (writing.how.fromWriteback && *done == extent.bytes.size()) co_return writing.asked;
   co_return *done;
 }
 

@@ -21,7 +21,7 @@ struct WriteRequest {
   kj::Array<kj::byte> data;
   WriteHow how;
   Requester requester;
-  bool mayEarly;                // be answered before it is done
+  WriteMode mode;               // instead of how.durable and how.dataOnly
   bool direct = false;          // not from the kernel's pages
   kj::Own<Growth> growth = {};  // of a direct write
 };

@@ -19,7 +19,9 @@ M2-three-seconds	fuse-client/meta/metadata_cache.h	&& clock_.bootMs() < untilMs_
 M10-read-ahead-of-one-version	fuse-client/file/read_ahead.cc	if (streams.version != request.version)	if (!BROKEN && streams.version != request.version)
 M13-ahead-of-no-holder	nameserver/session/calls/listing_replies.cc	if (isBusy ||	if ((!BROKEN && isBusy) ||
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ &&	return (BROKEN || keep.getCount() >= heard_) &&
-Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	auto err = co_await syncStamps(kj::addRef(*file));	auto err = Errno::OK; if (!BROKEN) err = co_await syncStamps(kj::addRef(*file));
+Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	if (chains.empty()) co_return Errno::OK;	if (BROKEN) file.contents_.endSync({}); if (BROKEN || chains.empty()) co_return Errno::OK;
+Y13-a-loss-rolls-the-file-back	fuse-client/file/flusher.cc	file.rollBack();	if (!BROKEN) file.rollBack();
+Y14-lost-changes-by-inode	fuse-client/meta/unsynced_changes.cc	if (above) markLost(one.first);	if (above) markLost(BROKEN ? kWholeMount : one.first);
 G16-calls-end-before-the-unlock	fuse-client/file/locks.cc	while (holder->calls != 0)	while (!BROKEN && holder->calls != 0)
 C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;	return BROKEN || env_.clock.bootMs() < rightUntilMs_;
 C9-behind-an-update	storaged/service/block_access.cc	auto lock = co_await parts->locks.forRead(block);	auto lock = co_await parts->locks.forRead(BROKEN ? BlockId() : block);
