@@ -44,7 +44,11 @@ Task<void> ModelWorkload::compareTotals(SimClient* c) {
   now_ = c->machine + " du";
   auto told = co_await c->call(c->vfs->quotas().usage(kRootInode, Quotas::Freshness::CURRENT));
   if (!expect(now_, told, Errno::OK)) co_return;
-  Usage found;
+  auto other = co_await walk(c, with({}, kDurabilityDirectory));
+  if (!expect(now_, other, Errno::OK)) co_return;
+  auto below = co_await c->call(c->vfs->quotas().usage(other->ino, Quotas::Freshness::CURRENT));
+  if (!expect(now_, below, Errno::OK)) co_return;
+  auto found = below->used + Usage{other->allocated, 1};
   std::set<ModelRef> seen;
   for (auto& path : model_.directories()) {
     for (auto& [n, node] : nodeAt(path)->entries) {

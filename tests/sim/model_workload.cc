@@ -147,7 +147,7 @@ Task<void> ModelWorkload::compareDirectory(uint32_t client, std::vector<std::str
     if (part->empty()) break;
     for (auto& e : *part) {
       cookie = e.cookie;
-      if (e.name == "." || e.name == "..") continue;
+      if (e.name == "." || e.name == ".." || e.name == kDurabilityDirectory) continue;
       if (!names.emplace(e.name, e.kind).second) journal_.fail(what + ": twice " + e.name);
     }
   }

@@ -19,7 +19,7 @@ class ModelWorkload final : public Workload {
   ModelWorkload(SimCluster& cluster, Journal& journal, PolicyAdmin* admin)
       : cluster_(cluster), journal_(journal), admin_(admin), random_(cluster.world.random.next()) {}
 
-  void prepare() override {}
+  void prepare() override { ++model_.root()->nlink; }  // for kDurabilityDirectory
   kj::Promise<void> run() override { return loop(); }
   void stop() override { stopping_ = true; }
   std::string waitsFor() override { return now_; }
@@ -38,6 +38,11 @@ class ModelWorkload final : public Workload {
     return quiet([this]() { return saveAll(); });
   }
   void storeLoss() override { --pauses_; }
+  kj::Promise<void> beforeNameLoss() override { return beforeStoreLoss(); }
+  bool nameLoss() override {
+    --pauses_;
+    return true;
+  }
   kj::Promise<void> beforeFullDisk() override { return beforeStoreLoss(); }
   void fullDiskEnds() override { --pauses_; }
 

@@ -1,5 +1,7 @@
 #include "tests/sim/policy_admin.h"
 
+#include "common/async/waiting.h"
+
 #include <fcntl.h>
 #include <nlohmann/json.hpp>
 
@@ -190,7 +192,12 @@ Task<void> PolicyAdmin::convert(Vfs* vfs, std::vector<InodeId> files, bool mustS
   }
   co_await vfs->release(keeper->opened.handle);
   vfs->forget(keeper->attr.ino, 1);
-  if (!mustSucceed) co_await vfs->detach();
+  // It reports the keeper as lost if a name server that delays names has lost power.
+  if (mustSucceed) co_return;
+  auto failure = co_await attempt(vfs->detach());
+  KJ_IF_MAYBE(e, failure) {
+    if (!cluster_.shape().delaysNames) kj::throwFatalException(kj::mv(*e));
+  }
 }
 
 // --- at the end ---

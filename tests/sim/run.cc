@@ -108,6 +108,7 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
   if (stopIf()) return;
 
   if (cluster.shape().delaysNames) cluster.pass(3000);  // by then names are on the disk unasked
+  work.beforePowerCut();
   journal.note("power cut of every machine");
   cluster.expectEnds(false);
   cluster.powerCutAll();
@@ -142,6 +143,7 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
       KJ_REQUIRE(cluster.within(10'000, kj::mv(set)).orDefault(Errno::IO) == Errno::OK);
     }
     work = (plan.model ? newModelWorkload : newSharedWorkload)(cluster, journal, admin.get());
+    work = withDurabilityCheck(cluster, journal, admin.get(), kj::mv(work));
     Faults faults(cluster, *work, journal, plan.target);
     if (admin && admin->usesSingleReplicas()) faults.expectSingleReplicas();
     result.about = std::string(plan.model ? "model" : "shared") + ", " + std::to_string(shape.nameservers) +

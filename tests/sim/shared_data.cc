@@ -51,7 +51,7 @@ Task<void> SharedWorkload::readPiece(uint32_t client, uint32_t id, uint32_t file
   auto got = co_await c.call(kj::Promise<Outcome<std::string>>(
       c.kernel->read(*c.vfs, m.inos[file], m.handles[file], placeOf(number), kPieceBytes)));
   if (!got.ok()) {
-    result(client, what, got.err(), true);
+    result(client, what, got.err(), false);
     co_return;
   }
   auto text = *got;
@@ -60,11 +60,6 @@ Task<void> SharedWorkload::readPiece(uint32_t client, uint32_t id, uint32_t file
   if (text != std::string(kPieceBytes, '\0')) {
     seen = strtoull(text.substr(10, 20).c_str(), nullptr, 10);
     bool sound = seen > 0 && seen < piece.writes.size() && text == contents(file, number, seen);
-    // What no sync covered when the power went may be torn, as on a local disk (B4).
-    if (!sound && storesLost_ && kj::min(least, piece.least()) < piece.lastWeak()) {
-      journal_.note(what + " = torn by a power cut");
-      co_return;
-    }
     if (!sound) {
       journal_.fail(what + ": torn, or never written: " + text.substr(0, 31));
       co_return;
@@ -153,7 +148,7 @@ Task<void> SharedWorkload::readLog(uint32_t client, uint32_t id, std::string whe
   auto& m = mounts_[client];
   auto got = co_await c.call(kj::Promise<Outcome<std::string>>(
       c.kernel->read(*c.vfs, m.inos[kFiles], m.handles[kFiles], 0, 1 << 18)));
-  result(client, what, got.err(), true);
+  result(client, what, got.err(), false);
   if (!got.ok()) co_return;
   if (got->size() % kRecordBytes != 0) {
     journal_.fail(what + ": a part of a record: " + std::to_string(got->size()));

@@ -43,7 +43,7 @@ Task<void> SharedWorkload::writeAndMove(uint32_t client, uint32_t id) {
   if (areaFiles_.size() >= kAreaFilesMax || lost_[client] > 0) co_return;
   auto& c = cluster_.client(client);
   auto losses = lossesOf_[client];
-  AreaFile file{{}, random_.below(kAreas), "f" + std::to_string(++moves_), client, now()};
+  AreaFile file{{}, random_.below(kAreas), "f" + std::to_string(++moves_), client};
   auto what = c.machine + " create " + file.name + " in area " + std::to_string(file.area);
   now_[id] = what;
   auto made =
@@ -93,10 +93,7 @@ Task<void> SharedWorkload::checkAreaFiles() {
       co_return journal_.fail(what + ": open answered " + nameOf(opened.err()).cStr());
     auto got = co_await c.call(c.vfs->read(opened->handle, 0, 2 * kSmallFileBytes));
     co_await c.call(c.vfs->release(opened->handle));
-    // The blocks of unsynced writes that a power cut took stay in the file, as errors (B5).
-    if (got.err() == Errno::IO && file.firmBytes == 0 && file.createdNs <= inFlightWeak_) {
-      cluster_.damagedFiles.insert(file.ino);
-    } else if (!got.ok()) {
+    if (!got.ok()) {
       journal_.fail(what + " answered " + nameOf(got.err()).cStr());
     } else if (file.firmBytes != 0 && asString(*got) != std::string(file.firmBytes, 'a')) {
       journal_.fail(what + " has other contents");

@@ -193,7 +193,7 @@ Task<void> SharedWorkload::one(uint32_t client, uint32_t id) {
   if (!opened) co_return;
   auto kind = random_.below(100);
   if (admin_ != nullptr && random_.chance(15)) {
-    co_await writeAndMove(client, id);
+    co_await changeNames(&SharedWorkload::writeAndMove, client, id);
   } else if (kind < 30) {
     co_await writePiece(client, id);
   } else if (kind < 62) {
@@ -212,14 +212,40 @@ Task<void> SharedWorkload::one(uint32_t client, uint32_t id) {
   } else if (kind < 86) {
     co_await readLog(client, id, "");
   } else if (kind < 92) {
-    co_await changeSet(client, id);
+    co_await changeNames(&SharedWorkload::changeSet, client, id);
   } else if (kind < 94) {
     for (int i = 0; i < 3; ++i) co_await findInSet(client, id);
   } else if (kind < 96) {
     co_await listSet(client, id, "");
   } else {
-    co_await moveToken(client, id);
+    co_await changeNames(&SharedWorkload::moveToken, client, id);
   }
+}
+
+Task<void> SharedWorkload::changeNames(Step step, uint32_t client, uint32_t id) {
+  if (namesPaused_) co_return;
+  ++nameChanges_;
+  KJ_DEFER(--nameChanges_);
+  co_await (this->*step)(client, id);
+}
+
+Task<void> SharedWorkload::pauseAndSyncNames() {
+  // Reads and writes go on. A client that is lost cannot sync, and may replay its changes at any time.
+  if (std::ranges::any_of(lost_, [](uint32_t times) { return times > 0; })) co_return;
+  namesPaused_ = true;
+  while (nameChanges_ > 0) co_await cluster_.world.time.timer.afterDelay(10 * kj::MILLISECONDS);
+  for (uint32_t i = 0; i < cluster_.clients(); ++i) {
+    auto& c = cluster_.client(i);
+    if (!c.attached || mounts_[i].start != c.starts) continue;
+    auto err = co_await c.call(c.vfs->fsync(mounts_[i].set, false));
+    result(i, c.machine + " fsync set", err, false);
+    namesSynced_ = true;
+  }
+}
+
+bool SharedWorkload::nameLoss() {
+  namesPaused_ = false;
+  return std::exchange(namesSynced_, false);
 }
 
 Task<void> SharedWorkload::syncAll() {

@@ -18,7 +18,7 @@
 //   1. A write that may be lost is marked (weak) before it can be, or when its writer gets EIO;
 //      fsync and another client's read make it firm. Everything that is not weak is demanded.
 //   2. The outcome of a call of a killed client is unknown; of every other it is OK, unless the
-//      client has ever been lost, the stores have ever lost data, or a disk is full.
+//      client has ever been lost, the stores have ever lost data, or a disk is full. A loss at the stores never fails a read.
 
 #include "tests/sim/workload.h"
 
@@ -53,6 +53,8 @@ class SharedWorkload final : public Workload {
   void clientLossEnds(uint32_t client) override;
   kj::Promise<void> beforeStoreLoss() override { return kj::READY_NOW; }
   void storeLoss() override;
+  kj::Promise<void> beforeNameLoss() override { return pauseAndSyncNames(); }
+  bool nameLoss() override;
   kj::Promise<void> beforeFullDisk() override;
   void fullDiskEnds() override;
 
@@ -77,12 +79,6 @@ class SharedWorkload final : public Workload {
     size_t firm = 0;  // at least this one is there, whatever happens
     bool busy = false;
 
-    size_t lastWeak() const {
-      for (size_t i = writes.size() - 1; i > 0; --i) {
-        if (writes[i].weak) return i;
-      }
-      return 0;
-    }
     size_t least() const {
       for (size_t i = writes.size() - 1; i > firm; --i) {
         if (writes[i].done && !writes[i].weak) return i;
@@ -122,6 +118,9 @@ class SharedWorkload final : public Workload {
   Task<void> worker(uint32_t client, uint32_t id);
   static kj::Promise<std::string> guarded(kj::Promise<void> work);
   Task<void> one(uint32_t client, uint32_t id);
+  using Step = Task<void> (SharedWorkload::*)(uint32_t client, uint32_t id);
+  Task<void> changeNames(Step step, uint32_t client, uint32_t id);  // unless that is paused
+  Task<void> pauseAndSyncNames();
 
   // --- registers: shared_data.cc ---
   static uint64_t placeOf(uint32_t piece) {
@@ -177,8 +176,7 @@ class SharedWorkload final : public Workload {
     InodeId ino;
     size_t area;
     std::string name;
-    uint32_t client;  // that made it
-    uint64_t createdNs;
+    uint32_t client;         // that made it
     uint64_t firmBytes = 0;  // that an fsync has covered
   };
   Task<void> prepareAreas();
@@ -207,6 +205,8 @@ class SharedWorkload final : public Workload {
   std::vector<uint32_t> lost_;  // clients that may lose data now: how many times over
   std::vector<bool> everLost_;
   bool storesLost_ = false;
+  uint32_t nameChanges_ = 0;  // under way
+  bool namesPaused_ = false, namesSynced_ = false;
   uint64_t losses_ = 0;
   std::map<uint32_t, uint64_t> lossesOf_;              // by client
   std::map<bool, std::map<uint32_t, Locked>> locked_;  // flock or not; by worker

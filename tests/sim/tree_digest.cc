@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "common/posix/touched.h"
+#include "tests/sim/workload.h"
 
 #include <fcntl.h>
 
@@ -54,6 +55,7 @@ Task<Errno> readNode(Vfs& vfs, Attr attr, ModelNode& into) {
     if (!page.ok() || page->empty()) co_return page.err();
     for (auto& entry : *page) {
       cookie = entry.cookie;
+      if (entry.name == kDurabilityDirectory) continue;
       auto child = into.entries[entry.name] = std::make_shared<ModelNode>();
       err = co_await readNode(vfs, KJ_ASSERT_NONNULL(entry.attr), *child);
       if (err != Errno::OK) co_return err;

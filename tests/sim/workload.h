@@ -42,6 +42,7 @@ class Workload {
   virtual void stop() = 0;
   virtual std::string waitsFor() = 0;  // of an operation that does not end
   virtual void finalCheck() = 0;       // on a healthy cluster, all operations have ended
+  virtual void beforePowerCut() {}     // of every machine, which follows at once
   virtual void afterPowerCut() = 0;    // of every machine, on a healthy cluster again
   virtual kj::Promise<void> changeAndLook(uint32_t writer, uint32_t reader) {
     return kj::READY_NOW;
@@ -55,8 +56,8 @@ class Workload {
   virtual void clientLossEnds(uint32_t client) = 0;  // it is back, with whatever session
   virtual kj::Promise<void> beforeStoreLoss() = 0;
   virtual void storeLoss() = 0;  // unsynced data of everybody may have gone
-  virtual kj::Promise<void> beforeNameLoss() { return kj::READY_NOW; }
-  virtual bool nameLoss() { return false; }
+  virtual kj::Promise<void> beforeNameLoss() = 0;
+  virtual bool nameLoss() = 0;
   // The name servers are about to lose power, and a lone one the names that it has delayed (Y9). False: they may only be killed.
   virtual kj::Promise<void> beforeFullDisk() = 0;
   virtual void fullDiskEnds() = 0;  // until then writes may be refused: NO_SPACE
@@ -67,5 +68,10 @@ kj::Own<Workload> newModelWorkload(SimCluster& cluster, Journal& journal, Policy
 kj::Own<Workload> newSharedWorkload(SimCluster& cluster, Journal& journal, PolicyAdmin* admin);
 // Many at once: registers, an append log, a directory as a set, tokens that are renamed.
 // Both work across policies if there is an administrator, which outlives them.
+
+inline constexpr const char* kDurabilityDirectory = "durability";  // in the root
+kj::Own<Workload> withDurabilityCheck(SimCluster& cluster, Journal& journal, PolicyAdmin* admin,
+                                      kj::Own<Workload> main);
+// Runs one of these, and beside it programs that never pause for a loss (durability_workload.h).
 
 }  // namespace dfs

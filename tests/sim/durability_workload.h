@@ -1,0 +1,140 @@
+#pragma once
+// Checks that a loss takes only unsynced work (Y13), beside the main workload of a run. It has its own directory, and two mounts of
+// its own on the clients' machines. Its programs never pause for a loss: just before one, they work faster.
+//
+// For each file, name and attribute it keeps two sets of states. `latest` holds if nothing has been lost; `allowed` has every
+// state since the last successful fsync. Whatever is read, on any mount, must be readable and allowed. A successful fsync
+// narrows `allowed` to `latest`. Only a failed fsync of that same file or directory, or the mount's death, widens `latest` again.
+//
+// Thread: the simulator's. Owner: a run.
+// Invariant: each file and directory is used by one program, which makes one call at a time.
+
+#include "common/async/waiting.h"
+#include "tests/sim/file_states.h"
+#include "tests/sim/workload.h"
+
+#include <array>
+#include <map>
+
+namespace dfs {
+
+class DurabilityWorkload final : public Workload {
+ public:
+  DurabilityWorkload(SimCluster& cluster, Journal& journal, PolicyAdmin* admin,
+                     kj::Own<Workload> main);
+  ~DurabilityWorkload() noexcept(false) override;
+
+  void prepare() override;
+  kj::Promise<void> run() override;
+  void stop() override;
+  std::string waitsFor() override;
+  void finalCheck() override;
+  void beforePowerCut() override;
+  void afterPowerCut() override;
+  kj::Promise<void> changeAndLook(uint32_t writer, uint32_t reader) override {
+    return main_->changeAndLook(writer, reader);
+  }
+
+  kj::Promise<void> beforeClientLoss(uint32_t client) override;
+  void clientLossBegins(uint32_t client) override;
+  void clientLossEnds(uint32_t client) override { main_->clientLossEnds(client); }
+  kj::Promise<void> beforeStoreLoss() override;
+  void storeLoss() override;
+  kj::Promise<void> beforeNameLoss() override;
+  bool nameLoss() override;
+  kj::Promise<void> beforeFullDisk() override;
+  void fullDiskEnds() override { main_->fullDiskEnds(); }
+
+ private:
+  static constexpr uint32_t kMounts = 2, kFiles = 3, kPrograms = kFiles + kMounts;
+
+  struct File {
+    InodeId ino;
+    uint32_t mount = 0;               // that changes it
+    std::vector<FileHandle> handles;  // there
+    FileStates latest, allowed;
+    uint8_t lastValue = 0;
+  };
+  using Values = std::set<uint64_t>;  // of a name: inode numbers; 0: it is absent
+  static constexpr uint64_t kAnyValue = UINT64_MAX;
+  struct Item {
+    Values latest{0}, allowed{0};
+  };
+  struct Directory {
+    InodeId ino;
+    std::map<std::string, Item>
+        items;  // names, and the directory's own mode and extended attribute
+  };
+  using Directories = std::array<Directory, 2>;
+
+  // --- durability_workload.cc
+  Task<void> createTree();
+  void startMount(uint32_t i);
+  void killMount(uint32_t i);
+  Task<void> program(uint32_t id);
+  kj::Promise<void> runPrograms();
+  kj::Promise<void> burst();
+  kj::Promise<void> pause(uint64_t ms);
+  void finish(kj::Promise<void> work);
+  Task<void> checkAll(std::string when);
+  Task<void> syncAll();
+  Task<void> unmount();
+  Vfs& vfs(uint32_t mount) { return *mounts_[mount].vfs; }
+  template <typename T> kj::Promise<T> call(uint32_t mount, kj::Promise<T> work) {
+    return mounts_[mount].call(kj::mv(work));
+  }
+  std::string describe(uint32_t program, uint32_t mount, const std::string& what);
+  bool changed(const std::string& what, Errno err);    // it may fail only after a loss
+  bool succeeded(const std::string& what, Errno err);  // it must not fail
+  bool delaysNames() const;
+  void excuseFromPolicy(InodeId file);
+
+  // --- durability_files.cc
+  Task<void> useFile(uint32_t id);
+  Task<void> reopen(uint32_t id);
+  Task<void> closeAll(uint32_t id);
+  Task<void> writeFile(uint32_t id, FileHandle handle, bool appends);
+  Task<void> resizeFile(uint32_t id, FileHandle handle);
+  Task<void> changeSpace(uint32_t id, FileHandle handle);
+  Task<bool> syncFile(uint32_t id, FileHandle handle);
+  Task<void> checkFile(uint32_t id, uint32_t mount, std::string when);
+  Task<Outcome<std::string>> readFile(uint32_t mount, InodeId ino);
+  Task<void> toggleSnapshot(uint32_t id);
+  using Change = std::function<void(FileStates&)>;
+  Task<bool> changeFile(File& file, std::string what, Change change, kj::Promise<Errno> work);
+
+  // --- durability_names.cc. A mount's program has two directories.
+  Task<void> useDirectories(uint32_t mount);
+  Task<void> saveByRename(uint32_t mount, Directory& in);
+  Task<bool> rename(uint32_t mount, Directory& from, std::string name, Directory& to,
+                    std::string newName);
+  Task<void> makeOrRemove(uint32_t mount, Directory& in);
+  Task<void> setAttribute(uint32_t mount, Directory& of);
+  Task<void> syncDirectory(uint32_t mount, Directory& directory);
+  Task<void> checkDirectory(uint32_t owner, uint32_t mount, Directory& directory, std::string when);
+  Task<Outcome<uint64_t>> readItem(uint32_t mount, InodeId directory, std::string name);
+  using Effects = std::vector<std::pair<Item*, Values>>;
+  Task<bool> changeItems(std::string what, Effects effects, kj::Promise<Errno> work);
+
+  SimCluster& cluster_;
+  Journal& journal_;
+  PolicyAdmin* const admin_;  // null: no policies
+  kj::Own<Workload> main_;
+  SimRandom random_;
+  std::array<SimClient, kMounts> mounts_;
+  InodeId fileDirectory_;
+  std::array<File, kFiles> files_;
+  std::array<Directories, kMounts> directories_;
+  std::set<uint64_t> completeFiles_;  // synced, or put in another's place (O3)
+  std::optional<uint64_t> snapshot_;
+  uint64_t serial_ = 0;
+  std::map<uint32_t, std::string> now_;  // by program
+  uint64_t burstEndNs_ = 0;
+  Signal burstBegins_;
+  kj::Promise<void> lastBurst_ = nullptr;
+  bool mayFail_ = false;  // a loss or a full disk was announced
+  bool hasLostClients_ = false;
+  bool stopping_ = false;
+};
+
+}  // namespace dfs
