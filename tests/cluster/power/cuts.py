@@ -6,6 +6,7 @@ plan of a run, and not always its outcome.
 import argparse
 import collections
 import concurrent.futures
+import contextlib
 import itertools
 import json
 import multiprocessing
@@ -22,14 +23,23 @@ from machines import MKFS, PATIENCE_SECONDS, Cluster, Failure, bounded, retry, w
 from model import DirectoryModel, calls_in, data_of
 from shapes import SHAPES
 
-FILES_PER_WRITER = 3
+
+@contextlib.contextmanager
+def opened(path):
+    fd = os.open(path, os.O_RDONLY)
+    try:
+        yield fd
+    finally:
+        with contextlib.suppress(OSError):  # it may report a loss of unsynced writes
+            os.close(fd)
 
 
 def read_directory(path):
     found = {}
     for file in path.iterdir():
         try:
-            found[file.name] = file.read_bytes()
+            with opened(file) as fd:
+                found[file.name] = b''.join(iter(lambda: os.read(fd, 1 << 20), b''))
         except OSError as error:
             found[file.name] = error
     return found
@@ -37,13 +47,11 @@ def read_directory(path):
 
 def fsync(path):
     """Twice if need be: the first may report an earlier loss."""
-    fd = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(fd)
-    except OSError:
-        os.fsync(fd)
-    finally:
-        os.close(fd)
+    with opened(path) as fd:
+        try:
+            os.fsync(fd)
+        except OSError:
+            os.fsync(fd)
 
 
 class Series:
@@ -62,6 +70,7 @@ class Series:
             sizes = {**{f'file{i}': size for i, size in enumerate(sizes)}, **dict.fromkeys(writer.TARGETS, 1000)}
             self.synced[directory] = {name: data_of(f'{directory}/{name}', size) for name, size in sizes.items()}
         bounded('writing the first files', self.write_first_files)
+        self.shape.prepare_files()
 
     def write_first_files(self):
         for directory, files in self.synced.items():
@@ -77,7 +86,7 @@ class Series:
         self.writers = []
         for directory, files in self.synced.items():
             names = sorted(set(files) - set(writer.TARGETS))
-            sizes = {name: len(files[name]) for name in chance.sample(names, min(len(names), FILES_PER_WRITER))}
+            sizes = {name: len(files[name]) for name in chance.sample(names, min(len(names), writer.FILES_PER_WRITER))}
             self.record_of(directory).write_text('')
             path = self.cluster.mount.path / directory
             self.writers.append(writer.Writer(path, sizes, chance.getrandbits(48), phase, self.record_of(directory)).process)
@@ -97,7 +106,8 @@ class Series:
             machine.drive.tell('flush-time', chance.choice((0, 0, 500, 3000)))
         phase = multiprocessing.RawValue('i', writer.WORK)
         self.start_writers(chance, phase)
-        time.sleep(chance.uniform(0.2, 1.2))
+        calls = chance.randint(20, 400)
+        within(10, lambda: sum(self.record_of(directory).read_bytes().count(b'\n') for directory in self.synced) >= 2 * calls, 0.03)
 
         busy = self.shape.await_moment(random.Random(chance.random()))
         if busy and busy not in victims:
@@ -105,11 +115,15 @@ class Series:
         if chance.random() < 0.5 and not busy:
             phase.value = writer.NO_SYNCS
             time.sleep(chance.choice((0.05, 0.3, 0.8)))
+            for machine in victims:
+                if chance.random() < 0.5:
+                    self.await_requests(machine, chance.randint(1, 30), 0.2, write_back=True)
         else:
             self.await_requests(busy or victims[0], chance.randint(1, self.shape.requests_max), 0.5)
             phase.value = writer.NO_SYNCS
         for machine in victims:
             machine.drive.tell('cut', 0)
+        self.interrupted |= self.shape.running_work()
         time.sleep(chance.choice((0, 0, 0.1)))  # what is acknowledged meanwhile is in no drive
         if client_dies:
             self.kill_writers()
@@ -126,8 +140,11 @@ class Series:
         self.check(client_dies)
 
     @staticmethod
-    def await_requests(machine, requests, seconds):
+    def await_requests(machine, requests, seconds, write_back=False):
+        """Its drive loses power after so many."""
         machine.drive.tell('cut', requests)
+        if write_back:
+            machine.drive.begin_write_back()
         within(seconds, lambda: not machine.drive.tell('status')['on'], 0.003)
 
     def cut_power(self, machines, chance, client=False):
@@ -170,6 +187,7 @@ class Series:
             raise Failure('the two mounts read different contents')
         self.synced = found
         bounded('syncing what was found', self.settle)
+        self.shape.await_work()
         cluster.await_health()
         cluster.await_clean_fsck()
 
@@ -194,6 +212,8 @@ class Series:
             for name in [name for name in files if name.startswith('temporary')]:
                 (path / name).unlink()
                 del files[name]
+            for name in files:
+                fsync(path / name)
             fsync(path)
         fsync(self.cluster.mount.path)
 
@@ -216,7 +236,7 @@ def run_cluster(options):
                 series.cut(f'{seed}/{number}')
                 print(f'{name}, cut {number}: {series.description}: ok after {time.monotonic() - began:.0f} s', flush=True)
             return 0
-        except Failure as failure:
+        except (Failure, OSError) as failure:
             replay = f'tests/cluster/power/cuts.sh --seed {seed} --cuts {number or 1} --per-cluster {number or 1} --shape {shape} ' \
                      f'--file-system {options.file_system} --client {options.client}'
             place = f'cut {number}: {series.description}' if number else 'before the first cut'

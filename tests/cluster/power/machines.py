@@ -99,7 +99,7 @@ def is_mounted(path):
 class Drive:
     def __init__(self, folder, file_system, seed):
         self.file, self.path, self.file_system = folder / 'drive', folder / 'disk', file_system
-        self.device = None
+        self.device = self.syncer = None
         image = folder / 'image'
         self.path.mkdir()
         self.file.touch()
@@ -121,6 +121,10 @@ class Drive:
             run('losetup', '--detach', self.device)  # takes effect when its last user has gone
             run('mount', '-t', self.file_system, self.device, self.path)
 
+    def begin_write_back(self):
+        """Of the page cache, as the kernel may at any time."""
+        self.syncer = subprocess.Popen(['sync', '--file-system', self.path], stdin=subprocess.DEVNULL)
+
     def unmount(self):
         """Afterwards the kernel has cached nothing of it."""
         def is_detached():
@@ -128,6 +132,8 @@ class Drive:
                 return Path(f'/sys/block/{Path(self.device).name}/loop/backing_file').read_text().strip() != str(self.file)
             except OSError:
                 return True
+        if self.syncer:
+            self.syncer.wait()
         retry(lambda: run('umount', self.path), 0.05)
         wait_until(f'{self.device} is detached', is_detached)
         self.device = None

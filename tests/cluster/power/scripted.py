@@ -5,7 +5,7 @@ import threading
 import time
 from pathlib import Path
 
-from machines import Cluster, Failure, bounded, wait_until, within
+from machines import Cluster, Failure, bounded, retry, wait_until, within
 from model import data_of
 
 MARK = 'doomed'  # in the names or contents whose writes fail
@@ -88,10 +88,10 @@ def save_through_failed_writes(cluster, daemon, failures, files):
     daemon.stop()
     daemon.start()
     synced = saver.result()
-    if not synced:
-        raise Failure('no file could be saved after the restart')
+    later = {f'after-{daemon.name}': data_of(daemon.name, 100_000)}
+    retry(lambda: bounded('saving a file after the restart', lambda: save(cluster.mount.path, later)))  # it may report earlier losses
     cluster.await_health()
-    return synced
+    return synced | later
 
 
 def failed_write_of_a_name_server(cluster):

@@ -7,7 +7,8 @@ import sys
 import urllib.request
 from pathlib import Path
 
-from machines import Failure, retry, run, wait_until, within
+from machines import PATIENCE_SECONDS, Failure, retry, run, wait_until
+from writer import FILES_PER_WRITER
 
 COMPAT = Path(__file__).resolve().parents[2] / 'compat'
 BLOCK_BYTES = 4 << 20
@@ -30,16 +31,26 @@ class OneMachine:
         """Each gets a writer. By name, the first sizes of their files."""
         return {'a': [100, 3000, 50_000], 'b': [0, 20_000, 400_000], 'c': [5000, BLOCK_BYTES - 30_000]}
 
+    def prepare_files(self):
+        """Once they are written."""
+
     def await_moment(self, random):
         """Starts the shape's background work, and returns the machine that is to lose power amid it, if any."""
         return None
 
+    def running_work(self):
+        """What the daemons report to be under way, while the drives that have lost power hang."""
+        return set()
+
     def interrupted_work(self, machine):
-        """What was under way when that machine lost power."""
+        """What the files of a machine that has lost power show to have been under way."""
         return set()
 
     def check(self, mount):
-        pass
+        """Its own files."""
+
+    def await_work(self):
+        """It must come to its end after the cut."""
 
 
 class ThreeMachines(OneMachine):
@@ -54,39 +65,55 @@ class ColdData(ThreeMachines):
     """Before each cut, one directory begins to be encoded and the other to be restored."""
     FILES = 10
 
-    def build(self):
-        super().build()
-        self.order = ['cold1', 'cold2']
-        self.under_way = set()
+    def __init__(self, cluster, random):
+        super().__init__(cluster, random)
+        self.order = ['cold1', 'cold2']  # the first one is cold
+        self.before = {}
+
+    def prepare_files(self):
+        self.set_policy(self.order[0], '--cold', '2+1', '--after', 0)
+        self.await_work()
 
     def directories(self):
         return {'a': [3000, 50_000], **{name: [self.random.randint(300_000, 700_000) for _ in range(self.FILES)] for name in self.order}}
 
-    def counters(self):
+    def counters(self, seconds=PATIENCE_SECONDS):
         tokens = [path.read_text().strip() for path in Path(os.environ['DFS_KEYS']).glob('*/status-token')]
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         counts = {'encoded': 0, 'restored': 0}
         for page in self.cluster.store_pages:
             request = urllib.request.Request(f'http://{page}/metrics', headers={'Authorization': f'Bearer {tokens[0]}'})
-            with opener.open(request, timeout=60) as reply:
+            with opener.open(request, timeout=seconds) as reply:
                 for kind, count in re.findall(r'^dfs_store_(encoded|restored)_blocks_total\S* (\d+)', reply.read().decode(), re.M):
                     counts[kind] += int(count)
         return counts
 
     def await_moment(self, random):
-        before, wanted = self.counters(), random.choice(('encoded', 'restored'))
-        if self.order[0] == 'cold1' and not any(before.values()):
-            wanted = 'encoded'  # perhaps nothing is cold yet
         self.order.reverse()
-        for name, code in sorted(zip(self.order, ('2+1', 'off')), key=lambda policy: (policy[1] == 'off') == (wanted == 'restored')):
-            self.cluster.dfs('policy', 'set', f'/{name}', '--cold', code, *['--after', 0] * (code != 'off'), '--yes')
-        before = self.counters()
-        began = within(12, lambda: self.counters()[wanted] > before[wanted], 0.03)
-        self.under_way = {{'encoded': 'encoding', 'restored': 'restoring'}[wanted]} if began else set()
+        settings = {'encoded': [self.order[0], '--cold', '2+1', '--after', 0], 'restored': [self.order[1], '--cold', 'off']}
+        kinds = random.sample(sorted(settings), 2)
+        for machine in self.cluster.machines:
+            machine.drive.tell('flush-time', 20_000)  # so that the work outlasts the commands
+        self.before = self.counters()
+        for kind in kinds:
+            self.set_policy(*settings[kind])
+        wait_until(f'a block is {kinds[-1]}', lambda: self.counters()[kinds[-1]] > self.before[kinds[-1]], 0.04)
         return random.choice(self.cluster.machines)
 
-    def interrupted_work(self, machine):
-        return self.under_way
+    def running_work(self):
+        try:
+            now, idle_files = self.counters(seconds=0.5), self.FILES - FILES_PER_WRITER
+        except OSError:  # a store waits for its drive
+            return set()
+        names = {'encoded': 'encoding', 'restored': 'restoring'}
+        return {name for kind, name in names.items() if 0 < now[kind] - self.before[kind] < idle_files}
+
+    def set_policy(self, directory, *options):
+        self.cluster.dfs('policy', 'set', f'/{directory}', *options, '--yes')
+
+    def await_work(self):
+        for directory in self.order:
+            self.cluster.dfs('policy', 'wait', f'/{directory}')
 
 
 class Conversion(OneMachine):
@@ -123,31 +150,33 @@ class Conversion(OneMachine):
         cluster.await_health()
 
     @staticmethod
-    def is_converting(store):
-        return (store.data / 'index/data.mdb').exists() and (store.data / 'index/tree-a').exists()
+    def has_old_index(store):
+        return (store.data / 'index/data.mdb').exists()
+
+    @staticmethod
+    def has_new_index(store):
+        return (store.data / 'index/tree-a').exists()
 
     def await_moment(self, random):
-        waiting = [store for store in self.cluster.stores if (store.data / 'index/data.mdb').exists()]
+        waiting = [store for store in self.cluster.stores if self.has_old_index(store)]
         if not waiting:
             return None
         store = random.choice(waiting)
         store.machine.drive.tell('flush-time', 10_000)
         self.cluster.dfs('upgrade', 'finalize', '--yes')
-        wait_until(f'{store.name} converts', (store.data / 'index/tree-a').exists, 0.002)
+        wait_until(f'{store.name} converts', lambda: self.has_new_index(store), 0.002)
         return store.machine
 
     def interrupted_work(self, machine):
-        return {'conversion' for store in self.cluster.stores if store.machine is machine and self.is_converting(store)}
+        return {'conversion' for daemon in machine.daemons if self.has_old_index(daemon) and self.has_new_index(daemon)}
 
     def check(self, mount):
         found = run(sys.executable, COMPAT / 'tree.py', 'manifest', mount / 't')
         if found != self.manifest:
             raise Failure(f'the old files have changed: {sorted(set(found.splitlines()) ^ set(self.manifest.splitlines()))[:6]}')
 
-        def require_converted():
-            if any(map(self.is_converting, self.cluster.stores)):
-                raise Failure('a conversion does not end')
-        retry(require_converted, 0.1)
+    def await_work(self):
+        wait_until('the stores are converted', lambda: not any(map(self.has_old_index, self.cluster.stores)), 0.1)
 
 
 class ConversionOnThree(Conversion):

@@ -9,6 +9,7 @@ import time
 from model import data_of
 
 WORK, NO_SYNCS, FINISH = range(3)  # the phases: before the cut, its last moments, and after the servers have returned
+FILES_PER_WRITER = 3
 UNSYNCED_MAX = 5  # changes of one file; the model's cost grows with them
 GROWTH_MAX = 1 << 20
 TARGETS = ('state1', 'state2')  # the names that are replaced by rename
