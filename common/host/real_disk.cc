@@ -9,6 +9,7 @@
 #include <kj/debug.h>
 #include <kj/io.h>
 #include <kj/vector.h>
+#include <linux/fiemap.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <sys/ioctl.h>
@@ -133,6 +134,31 @@ Outcome<size_t> readBytes(int fd, uint64_t offset, kj::ArrayPtr<kj::byte> into) 
   return done;
 }
 
+bool isAllocated(int fd, uint64_t offset, uint64_t bytes) {
+  // Whether the file has space of its own for all these bytes. False also if the file system does not tell.
+  constexpr uint32_t kExtentsAtOnce = 64;
+  auto end = offset + bytes;
+  struct stat status {};
+  if (fstat(fd, &status) != 0 || static_cast<uint64_t>(status.st_size) < end) return false;
+  std::vector<uint64_t> memory((sizeof(fiemap) + kExtentsAtOnce * sizeof(fiemap_extent)) / 8);
+  auto* map = reinterpret_cast<fiemap*>(memory.data());
+  while (offset < end) {
+    std::ranges::fill(memory, 0);
+    map->fm_start = offset;
+    map->fm_length = end - offset;
+    map->fm_extent_count = kExtentsAtOnce;
+    if (ioctl(fd, FS_IOC_FIEMAP, map) != 0 || map->fm_mapped_extents == 0) return false;
+    for (uint32_t i = 0; i < map->fm_mapped_extents; ++i) {
+      const auto& extent = map->fm_extents[i];
+      auto extentEnd = extent.fe_logical + extent.fe_length;
+      bool continues = extent.fe_logical <= offset && extentEnd > offset;
+      if (!continues || (extent.fe_flags & FIEMAP_EXTENT_SHARED) != 0) return false;
+      offset = extentEnd;
+    }
+  }
+  return true;
+}
+
 class RealFile final : public DiskFile {
  public:
   RealFile(WorkerPool& pool, QuickWrites& quick, std::shared_ptr<DirectBuffers> buffers, int fd, uint64_t size)
@@ -228,7 +254,9 @@ class RealFile final : public DiskFile {
           do {
             rc = posix_fallocate(file->fd, static_cast<off_t>(offset), static_cast<off_t>(bytes));
           } while (rc == EINTR);
-          return fromHost(rc);
+          auto err = fromHost(rc);
+          // XFS wants free space for the whole range before it looks at what the file has.
+          return err == Errno::NO_SPACE && isAllocated(file->fd, offset, bytes) ? Errno::OK : err;
         })
         .then([this, offset, bytes](Errno err) {
           if (err == Errno::OK) size_ = std::max(size_, offset + bytes);
@@ -423,7 +451,11 @@ class RealDisk final : public Disk {
       KJ_REQUIRE(dir != nullptr, "a directory cannot be read", path);
       KJ_DEFER(closedir(dir));
       std::vector<std::string> names;
-      while (dirent* entry = readdir(dir)) {
+      for (;;) {
+        errno = 0;
+        const dirent* entry = readdir(dir);
+        if (entry == nullptr && errno != 0) return Errno::IO;  // a part must not pass for the whole
+        if (entry == nullptr) break;
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
           names.push_back(entry->d_name);
       }

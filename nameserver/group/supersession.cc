@@ -11,7 +11,7 @@ constexpr auto kSupersededBy = "superseded-by-"_kj;
 
 Task<void> Supersession::load() {
   auto names = co_await disk_.list("");
-  if (!names.ok()) co_return;
+  KJ_REQUIRE(names.ok(), "the data directory cannot be listed", nameOf(names.err()));
   for (auto& name : *names) {
     if (!name.startsWith(kSupersededBy)) continue;
     leap_ = std::max<uint32_t>(leap_, strtoul(name.cStr() + kSupersededBy.size(), nullptr, 10));

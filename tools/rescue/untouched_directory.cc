@@ -133,9 +133,12 @@ class UntouchedDisk final : public Disk {
 
   kj::Promise<Outcome<kj::Array<kj::String>>> list(kj::StringPtr directory) override {
     fs::path within = directory.cStr();
-    std::error_code missing;
-    for (auto& entry : fs::directory_iterator(root_ / within, missing))
-      find((within / entry.path().filename()).c_str());
+    std::error_code error;
+    for (fs::directory_iterator at(root_ / within, error), end; !error && at != end;
+         at.increment(error))
+      find((within / at->path().filename()).c_str());
+    if (error && error != std::errc::no_such_file_or_directory)
+      return Outcome<kj::Array<kj::String>>(fromHost(error.value()));
     kj::Vector<kj::String> names;
     for (auto& [name, contents] : files_) {
       if (contents != nullptr && name.parent_path() == within)
