@@ -15,6 +15,18 @@ std::string name256() {
   return std::string(256, 'n');
 }
 
+TEST(Link, AFileWithMoreNamesThanAreFollowedMayBeBelowAnyDirectory) {
+  TestWorld w;
+  auto file = w.create(1, "f").ino;
+  auto last = w.mkdir(1, "empty").ino;
+  EXPECT_FALSE(w.q.mayBeBelow(InodeId(file), InodeId(last)));
+  for (int i = 0; i < 1100; ++i) {
+    last = w.mkdir(1, std::to_string(i)).ino;
+    ASSERT_EQ(w.link(file, last, "f").err, Errno::OK);
+  }
+  EXPECT_TRUE(w.q.mayBeBelow(InodeId(file), InodeId(last)));
+}
+
 TEST(Create, MakesWhatLookupReaddirAndPathsFind) {
   TestWorld w;
   auto d = w.mkdir(1, "d").ino;

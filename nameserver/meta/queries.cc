@@ -241,6 +241,11 @@ bool Queries::isBelow(InodeId ino, InodeId directory) {
   return false;
 }
 
+bool Queries::mayBeBelow(InodeId ino, InodeId directory) {
+  auto inode = Store(kv_).inode(ino).orDefault(Inode());
+  return (!inode.directory() && inode.nlink > kParentsMax) || isBelow(ino, directory);
+}
+
 bool Queries::isOrphan(InodeId ino) {
   return Store(kv_).isOrphan(ino);
 }

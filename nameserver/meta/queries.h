@@ -119,6 +119,7 @@ class Queries {
 
   bool isBelow(InodeId ino, InodeId directory);
   // One of its names lies in the tree of that directory. Of the directories with a name of it 1024 are looked at.
+  bool mayBeBelow(InodeId ino, InodeId directory);  // also true if it has too many names to tell
 
   Moment moment();
   // Now: what the store says is of this moment, or of one before.

@@ -98,7 +98,7 @@ bool SnapshotFence::covers(InodeId file) {
   for (auto* trees : {&advancing_, &waiting_}) {
     if (trees->all) return true;
     for (auto top : trees->tops) {
-      if (top == file || queries_.isBelow(file, top)) return true;
+      if (top == file || queries_.mayBeBelow(file, top)) return true;
     }
   }
   return false;
