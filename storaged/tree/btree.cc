@@ -62,8 +62,8 @@ Task<bool> BTree::open() {
   if (!used) co_return false;
   durable_ = *newest;
   read_ = durable_.root;
-  used_ = UsedPages(kj::mv(used->bytes));
-  usedPagesBlob_ = kj::mv(used->pages);
+  used_ = UsedPages(used->bytes);
+  usedPagesBlob_ = kj::mv(*used);
   if (pages_.isShorterThan(used_.end()))
     listener_.survived(
         "one of the two files of the block index was cut short or lost, and is being restored");
@@ -125,8 +125,7 @@ Task<void> BTree::loadMissing(std::string first, std::string last, size_t entrie
   repairSuspectsSoon();
 }
 
-std::vector<PageRef> BTree::stageUsedPages(std::vector<uint32_t>& taken,
-                                           const std::vector<uint32_t>& replaced) {
+Blob BTree::stageUsedPages(std::vector<uint32_t>& taken, const std::vector<uint32_t>& replaced) {
   std::vector<uint32_t> numbers;
   while (numbers.size() * kPagePayloadBytes < used_.stored().size())
     numbers.push_back(used_.take());
@@ -135,7 +134,7 @@ std::vector<PageRef> BTree::stageUsedPages(std::vector<uint32_t>& taken,
   auto unused = replaced;
   append(unused, retired_);
   afterwards.release(unused);
-  return pages_.stage(afterwards.stored(), numbers);
+  return {afterwards.stored(), pages_.stage(afterwards.stored(), numbers)};
 }
 
 Task<Errno> BTree::commitNow(const KvDelta& delta) {
@@ -143,7 +142,7 @@ Task<Errno> BTree::commitNow(const KvDelta& delta) {
   auto changes = changesOf(delta);
   TreeUpdate update(env_.clock.timer(), pages_, cache_, used_);
   auto root = co_await update.apply(durable_.root, changes);
-  for (auto page : usedPagesBlob_) update.replaced.push_back(page.page);
+  for (auto page : usedPagesBlob_.pages) update.replaced.push_back(page.page);
   append(update.replaced, doubtful_);
   auto usedPages = stageUsedPages(update.taken, update.replaced);
   auto err = co_await pages_.flush();
@@ -155,7 +154,7 @@ Task<Errno> BTree::commitNow(const KvDelta& delta) {
       listener_.cannotGoOn("a page of the block index is damaged in both of its files");
     co_return err;
   }
-  Superblock next{durable_.generation + 1, *root, usedPages.front()};
+  Superblock next{durable_.generation + 1, *root, usedPages.pages.front()};
   err = co_await pages_.writeSuperblock(next);
   if (err != Errno::OK) {
     append(doubtful_, update.taken);
@@ -197,14 +196,12 @@ Task<bool> BTree::verifyMore(bool fromStart) {
   if (from.empty()) {
     verified_.clear();
     co_await pages_.repairSuperblock(durable_);
-    for (auto page : usedPagesBlob_) co_await pages_.repair(page);
+    co_await pages_.repair(usedPagesBlob_);
   }
   for (auto ref = durable_.root; ref.page != 0;) {
     auto node = co_await cache_.load(ref);
     require(node, ref);
-    if (std::exchange(verified_[node->level()], ref) != ref) {
-      for (auto page : node->pages()) co_await pages_.repair(page);
-    }
+    if (std::exchange(verified_[node->level()], ref) != ref) co_await pages_.repair(node->blob());
     if (node->level() == 0) break;
     auto i = node->childFor(from);
     if (i + 1 < node->size()) verifyFrom_ = node->key(i + 1);

@@ -34,7 +34,7 @@ class BTree final : public KvBacking, private kj::TaskSet::ErrorHandler {
   kj::Promise<void> prefetch(uint8_t table, Bytes first, Bytes last, size_t entriesMax);
   // For a get() of `first` if entriesMax is 0, else for a cursor over so many entries up to `last`.
   Task<bool> verifyMore(bool fromStart = false);
-  // Reads both copies of one more leaf and the nodes above it, and repairs them. False: that was the last; the next call starts over.
+  // Reads both copies of one more leaf and the nodes above it, and repairs them, from the cache if both are bad. False: that was the last; the next call starts over.
 
  private:
   class TableCursor;
@@ -43,8 +43,7 @@ class BTree final : public KvBacking, private kj::TaskSet::ErrorHandler {
   PageRef firstMissing(const std::string& first, const std::string& last, size_t entriesMax);
   Task<void> loadMissing(std::string first, std::string last, size_t entriesMax);
   Task<Errno> commitNow(const KvDelta& delta);
-  std::vector<PageRef> stageUsedPages(std::vector<uint32_t>& taken,
-                                      const std::vector<uint32_t>& replaced);
+  Blob stageUsedPages(std::vector<uint32_t>& taken, const std::vector<uint32_t>& replaced);
   void repairSuspectsSoon();
   Task<void> repairSuspects(PageRef first);
   void taskFailed(kj::Exception&& e) override;
@@ -55,7 +54,7 @@ class BTree final : public KvBacking, private kj::TaskSet::ErrorHandler {
   NodeCache cache_;
   UsedPages used_;
   Superblock durable_;
-  std::vector<PageRef> usedPagesBlob_;
+  Blob usedPagesBlob_;
   PageRef read_;                   // the root for get() and from()
   NodePtr lastLeaf_;               // of get()
   std::vector<uint32_t> retired_;  // free once `read_` is the durable root

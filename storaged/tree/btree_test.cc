@@ -177,6 +177,24 @@ TEST(BTree, AKeyOfAPageThatIsBadInBothFilesIsNeverAbsent) {
   EXPECT_EQ(w.losses, failed);
 }
 
+TEST(BTree, AScrubRestoresCachedPagesThatAreBadInBothFiles) {
+  TreeWorld w(1);
+  for (int n = 1000; n < 1500; ++n) w.change(0, std::to_string(n), "value");
+  w.change(0, "several pages", std::string(9000, 'v'));
+  ASSERT_EQ(w.commit(), Errno::OK);
+  w.tree->renew();
+  ASSERT_TRUE(w.read() == w.model);
+  for (const auto* name : kTreeFiles) {
+    auto path = std::string("/s/") + name;
+    for (auto offset : w.disk().writtenSectors(path))
+      w.disk().damage(path, offset, SimDisk::Damage::ZEROED);
+  }
+  w.verify();
+  EXPECT_EQ(w.losses, 0U);
+  ASSERT_TRUE(w.reopen(w.disk().copy()));
+  EXPECT_TRUE(w.read() == w.model);
+}
+
 TEST(BTree, KeysThatAscendInManyPlacesFillTheirPagesAndErasingThemShrinksTheFiles) {
   TreeWorld w(1);
   constexpr size_t kPlaces = 10, kEach = 1000, kEntryBytes = 100;

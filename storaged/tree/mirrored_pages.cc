@@ -35,6 +35,15 @@ PageRef appendPage(Blob& blob, PageRef ref, Bytes page) {
   return next;
 }
 
+std::string encodePage(const std::string& bytes, size_t index, PageRef next) {
+  // That page of a blob.
+  auto part = bytes.substr(std::min(bytes.size(), index * kPagePayloadBytes), kPagePayloadBytes);
+  auto page =
+      Encoder().put(next.page).put(next.checksum).put<uint16_t>(part.size()).finish() + part;
+  page.resize(kPageBytes);
+  return page;
+}
+
 std::string encodeSuperblock(const Superblock& block) {
   Encoder to;
   to.put(block.generation).put(block.root.page).put(block.root.checksum);
@@ -50,6 +59,21 @@ std::optional<Superblock> decodeSuperblock(Bytes page) {
   if (bytesOf(encodeSuperblock(block)) != page) return std::nullopt;
   return block;
 }
+
+class UnusableFile final : public DiskFile {
+  // Stands in for a copy that cannot be opened. It has no pages, and discards what is written.
+ public:
+  kj::Promise<Outcome<size_t>> read(uint64_t offset, kj::ArrayPtr<kj::byte> into) override {
+    return readNow(offset, into);
+  }
+  Outcome<size_t> readNow(uint64_t, kj::ArrayPtr<kj::byte>) override { return Errno::IO; }
+  kj::Promise<Errno> write(uint64_t, Bytes) override { return Errno::OK; }
+  kj::Promise<Errno> sync() override { return Errno::OK; }
+  kj::Promise<Errno> allocate(uint64_t, uint64_t) override { return Errno::OK; }
+  kj::Promise<Errno> punch(uint64_t, uint64_t) override { return Errno::OK; }
+  kj::Promise<Errno> truncate(uint64_t) override { return Errno::OK; }
+  uint64_t size() override { return UINT64_MAX; }
+};
 
 }  // namespace
 
@@ -70,6 +94,13 @@ Task<std::optional<Superblock>> MirroredPages::open() {
   std::optional<Superblock> newest;
   for (size_t copy = 0; copy < files_.size(); ++copy) {
     auto file = co_await disk_.open(kTreeFiles[copy], OpenMode::CREATE);
+    if (file.err() == Errno::IO && !unusableCopy_) {
+      unusableCopy_ = copy;
+      file = kj::Own<DiskFile>(kj::heap<UnusableFile>());
+      listener_.survived(
+          std::string(kTreeFiles[copy]) +
+          " cannot be opened: the index has one copy until the file system is repaired");
+    }
     KJ_REQUIRE(file.ok(), "the block index cannot be opened", kTreeFiles[copy], nameOf(file.err()));
     files_[copy] = kj::mv(*file);
     for (uint32_t number = 0; number < kSuperblockPages; ++number) {
@@ -78,6 +109,8 @@ Task<std::optional<Superblock>> MirroredPages::open() {
       if (found && (!newest || found->generation > newest->generation)) newest = found;
     }
   }
+  KJ_REQUIRE(newest.has_value() || !unusableCopy_,
+             "one file of the block index cannot be opened, and the other is damaged");
   auto err = co_await disk_.syncDirectory("index");
   if (err == Errno::OK) err = co_await sync();  // a killed process has left it in the page cache
   KJ_REQUIRE(err == Errno::OK, "the block index cannot be synced", nameOf(err));
@@ -144,6 +177,27 @@ Task<void> MirroredPages::repair(PageRef ref) {
   co_await replaceCopy(bad, ref.page, good);
 }
 
+Task<void> MirroredPages::repair(const Blob& intact) {
+  for (size_t i = 0; i < intact.pages.size(); ++i) {
+    auto ref = intact.pages[i];
+    auto first = co_await readCopy(0, ref.page, true);
+    auto second = co_await readCopy(1, ref.page, true);
+    std::array isBad{!matches(first, ref), !matches(second, ref)};
+    if (!isBad[0] && !isBad[1]) continue;
+    auto next = i + 1 < intact.pages.size() ? intact.pages[i + 1] : PageRef();
+    auto good = encodePage(intact.bytes, i, next);
+    KJ_ASSERT(matches(bytesOf(good), ref));
+    bool isLastCopy = isBad[0] && isBad[1];
+    const char* source = isLastCopy ? "memory" : "the other copy";
+    for (size_t copy = 0; copy < files_.size(); ++copy) {
+      if (isBad[copy]) co_await replaceCopy(copy, ref.page, bytesOf(good), source);
+    }
+    if (!isLastCopy) continue;
+    auto err = co_await sync();
+    if (err != Errno::OK) listener_.cannotGoOn("a restored page of the index cannot be synced");
+  }
+}
+
 Task<void> MirroredPages::repairSuperblock(Superblock current) {
   auto number = static_cast<uint32_t>(current.generation % kSuperblockPages);
   auto good = encodeSuperblock(current);
@@ -153,14 +207,15 @@ Task<void> MirroredPages::repairSuperblock(Superblock current) {
   }
 }
 
-Task<void> MirroredPages::replaceCopy(size_t copy, uint32_t page, Bytes good) {
+Task<void> MirroredPages::replaceCopy(size_t copy, uint32_t page, Bytes good, const char* source) {
+  if (copy == unusableCopy_) co_return;
   auto err = co_await files_[copy]->write(offsetOfPage(page),
                                           good);  // synced with the next commit, at the latest
   auto what = "page " + std::to_string(page) + " of " + kTreeFiles[copy] + " was damaged";
   if (err == Errno::OK) {
-    listener_.survived(what + ", and was restored from the other copy");
+    listener_.survived(what + ", and was restored from " + source);
   } else if (err == Errno::NO_SPACE) {
-    listener_.survived(what + ", and there is no room to restore it from the other copy");
+    listener_.survived(what + ", and there is no room to restore it from " + source);
   } else {
     listener_.cannotGoOn(what + ", and cannot be written");
   }
@@ -172,10 +227,7 @@ std::vector<PageRef> MirroredPages::stage(const std::string& bytes,
   std::vector<PageRef> refs(pages.size());
   PageRef next;
   for (auto i = pages.size(); i-- > 0;) {
-    auto part = bytes.substr(std::min(bytes.size(), i * kPagePayloadBytes), kPagePayloadBytes);
-    auto& page = staged_[pages[i]];
-    page = Encoder().put(next.page).put(next.checksum).put<uint16_t>(part.size()).finish() + part;
-    page.resize(kPageBytes);
+    auto& page = staged_[pages[i]] = encodePage(bytes, i, next);
     refs[i] = next = {pages[i], checksum(bytesOf(page), pages[i])};
   }
   return refs;

@@ -44,12 +44,14 @@ class MirroredPages {
   KJ_DISALLOW_COPY(MirroredPages);
 
   Task<Errno> create();                    // empty ones, in place of any that are there
-  Task<std::optional<Superblock>> open();  // the newest. Throws if a file cannot be opened
+  Task<std::optional<Superblock>> open();  // the newest. Throws if neither file can be opened
 
   Task<std::optional<Blob>> read(PageRef first);  // null: a page is bad in both files
   std::optional<Blob> readNow(PageRef first);     // the loop waits for the disk
   std::optional<PageRef> takeSuspect();  // a page that a read has found bad in the first file
   Task<void> repair(PageRef ref);        // reads both copies from the disk, and replaces a bad one
+  Task<void> repair(const Blob& intact);
+  // The same for all its pages, also those that are bad in both files. REQUIRES: they are in use; it outlives the call.
   Task<void> repairSuperblock(Superblock current);
 
   std::vector<PageRef> stage(const std::string& bytes, const std::vector<uint32_t>& pages);
@@ -65,13 +67,15 @@ class MirroredPages {
  private:
   using Page = kj::Array<kj::byte>;
   Task<Page> readCopy(size_t copy, uint32_t page, bool fromDisk);  // zeros where that fails
-  Task<void> replaceCopy(size_t copy, uint32_t page, Bytes good);
+  Task<void> replaceCopy(size_t copy, uint32_t page, Bytes good,
+                         const char* source = "the other copy");
   Task<Errno> writeBoth(uint32_t page, Bytes bytes);
   void suspect(PageRef ref);
 
   Disk& disk_;
   DamageListener& listener_;
   std::array<kj::Own<DiskFile>, 2> files_;
+  std::optional<size_t> unusableCopy_;  // it could not be opened
   std::map<uint32_t, std::string> staged_;
   std::vector<PageRef> suspects_;
   uint32_t unsyncedWrites_ = 0;

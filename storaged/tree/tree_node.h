@@ -40,6 +40,7 @@ class TreeNode {
 
   size_t lowerBound(std::string_view wanted) const;
   size_t childFor(std::string_view wanted) const;
+  const Blob& blob() const { return blob_; }
   const std::vector<PageRef>& pages() const { return blob_.pages; }
   size_t memoryBytes() const { return 256 + blob_.bytes.capacity() + 4 * offsets_.capacity(); }
 
