@@ -28,7 +28,7 @@ interface Registry {
   register @0 (node :T.Node, cluster :T.Uuid, space :Space, since :UInt64, control :NodeControl,
                diskSaw :List(UInt64), untouched :Bool,
                version :UInt32, heard :T.Moment, holds :List(UInt32), revoked :List(T.Uuid),
-               fragments :List(HeldFragments), comparesLate :Bool)
+               fragments :List(HeldFragments), comparesLate :Bool, damage :Damage)
       -> (err :T.Errno, id :UInt32, registration :Registration, cluster :T.Uuid, why :Text,
           version :UInt32, moment :T.Moment);
   # Each start of a daemon, and each new connection. A store that belongs to no cluster yet has a
@@ -89,17 +89,24 @@ struct Space {
   disk @4 :UInt64;       # equal for stores that draw on the same free space; 0: unknown
 }
 
+struct Damage {
+  # All bad replicas that a store knows of, listed in `bad` or not (H13). Older daemons do not send it.
+  chains @0 :List(Chain);
+  unverified @1 :Bool;   # it may have more, and is scrubbing to find them
+  struct Chain { chain @0 :UInt32; repairable @1 :UInt64; lost @2 :UInt64; }
+}
+
 interface Registration {
   beat @0 (sequence :UInt64, viewInstalled :UInt64, viewSettled :UInt64, space :Space,
            synced :List(SyncedChain), broken :Text, bad :List(BadBlock), report :Report, activity :Activity,
-           compared :List(SyncedChain))
+           compared :List(SyncedChain), damage :Damage)
       -> (err :T.Errno, leaseMs :UInt32, view :UInt64, index :UInt64, activeMs :UInt64);
   # Every 200 ms. The daemon counts its right to serve from when it sent the one that was answered
   # (C4). viewSettled: the newest view at which every session that had ended by then has no
   # uncommitted update here and what it wrote is synced (C3). synced: chains for which it asks to
   # serve, in that epoch. broken: why the store is out of service, or empty.
-  # bad: blocks whose copy here does not match its sums, at most 1024; absent: as told last
-  # in this registration, or none.
+  # bad: blocks whose copy here does not match its sums, at most listedBadBlocksMax; absent: as told last
+  # in this registration, or none. damage: with `bad`.
   # report: once a second; absent: as told last.
   # compared: chains of which it is the latecomer of that epoch, and has set aside all that differs (C17).
   # STALE: register anew.
@@ -149,6 +156,7 @@ interface Registration {
   }
   struct Held { chain @0 :UInt32; bytes @1 :UInt64; }
   struct SyncedChain { chain @0 :UInt32; epoch @1 :UInt64; }
+  const listedBadBlocksMax :UInt32 = 1024;
   struct BadBlock {
     block @0 :UInt64;
     lost @1 :Bool;       # no other member has a good copy; else it is replaced by one

@@ -89,6 +89,7 @@ struct StorageServer::Impl final : BlockRepairer, private kj::TaskSet::ErrorHand
   Task<void> assemble();
   kj::Promise<Repaired> repair(BlockId block) override;
   Task<void> watchDisk();
+  Task<Errno> probeDisk(kj::Own<DiskFile>& file);
   Task<void> stop();
   bool nothingOpen();
   void warnOfOtherClass();
@@ -175,7 +176,8 @@ Task<void> StorageServer::Impl::assemble() {
   peers = kj::heap<Peers>(env, keeper);
   client = kj::heap<ReplicaClient>(env, keeper, *peers, *store);
   units = kj::heap<UnitRepair>(keeper, *store, *client);
-  bad = kj::heap<BadBlocks>(env, keeper, *store, *locks, *this);
+  bad = kj::heap<BadBlocks>(env, keeper, *store, *locks, *this,
+                            options.badBlocksMax.value_or(kBadBlocksMax));
   ReplicaParts chain{env, keeper, *store, *locks, *bad, *client};
   replication = kj::heap<Replication>(chain, *units, *peers, pace);
   cold = kj::heap<ColdData>(chain, *replication, pace, [this](std::vector<BlockId> blocks) {
@@ -261,10 +263,29 @@ Task<void> StorageServer::Impl::start() {
   tasks->add(watchDisk());
 }
 
+Task<Errno> StorageServer::Impl::probeDisk(kj::Own<DiskFile>& file) {
+  // A whole page, which the kernel need not read first. The second name is for when the first has a bad inode.
+  static constexpr kj::byte kPage[kUnitBytes] = {'a', 'l', 'i', 'v', 'e', '\n'};
+  static constexpr std::array kNames{"alive", "alive.2"};
+  auto err = Errno::OK;
+  for (size_t i = 0; i < kNames.size() && file.get() == nullptr; ++i) {
+    auto opened = co_await env.disk.open(kNames[i], OpenMode::CREATE);
+    err = opened.err();
+    if (opened.ok()) file = kj::mv(*opened);
+    if (err == Errno::NO_SPACE || err == Errno::OVERLOADED) co_return Errno::OK;
+  }
+  if (err != Errno::OK) co_return err;
+  err = co_await file->write(0, kPage);
+  auto synced = co_await file->sync();
+  // A full disk is in order. One that copies on write may say so only at the sync.
+  if (err == Errno::OK && store->space().freeBytes >= kBlockBytes) err = synced;
+  co_return err == Errno::NO_SPACE ? Errno::OK : err;
+}
+
 Task<void> StorageServer::Impl::watchDisk() {
-  // One that hangs reports no error: this daemon would go on to beat, and whoever writes here would wait for ever.
+  // A disk that hangs reports no error, and whoever writes here would wait for ever. One that has turned read-only would count as a
+  // replica until the next write.
   kj::Own<DiskFile> file;
-  static constexpr kj::byte kText[] = {'a', 'l', 'i', 'v', 'e', '\n'};
   for (;;) {
     for (uint64_t waitedMs = 0; waitedMs < kDiskAskedMs; waitedMs += kSlowCallMs) {
       auto begun = calls->begun();
@@ -273,21 +294,22 @@ Task<void> StorageServer::Impl::watchDisk() {
     }
     diskProbedMs = env.clock.bootMs();
     KJ_DEFER(diskProbedMs.reset());
-    if (file.get() == nullptr) {
-      auto opened = co_await env.disk.open("alive", OpenMode::CREATE);
-      if (!opened.ok()) continue;  // a full disk has no room for it yet, and is in order
-      file = kj::mv(*opened);
-    }
-    // What fails is noticed where it is needed; here only an answer counts.
     auto began = env.clock.timer().now();
-    auto answer =
-        file->write(0, kText).then([&](Errno) { return file->sync(); }).ignoreResult().fork();
+    auto answer = kj::Promise<Errno>(probeDisk(file)).fork();
     auto late = env.clock.timer().afterDelay(kDiskSilentMs * kj::MILLISECONDS);
-    bool answered = false;
-    co_await answer.addBranch().then([&]() { answered = true; }).exclusiveJoin(kj::mv(late));
+    std::optional<Errno> answered;
+    co_await answer.addBranch()
+        .then([&](Errno err) { answered = err; })
+        .exclusiveJoin(kj::mv(late));
     if (diskProbesUs.size() == kDiskProbesKept) diskProbesUs.erase(diskProbesUs.begin());
     diskProbesUs.push_back((env.clock.timer().now() - began) / kj::MICROSECONDS);
-    if (answered) continue;
+    if (answered == Errno::OK) continue;
+    if (answered) {
+      fail(
+          {kj::Exception::Type::FAILED, __FILE__, __LINE__,
+           kj::str("the disk takes no writes: this store is out of service; ", nameOf(*answered))});
+      co_return;
+    }
     fail(KJ_EXCEPTION(FAILED, "the disk does not answer: this store is out of service",
                       kDiskSilentMs));
     co_await answer.addBranch();  // to drop a call that a thread is at would stop the loop

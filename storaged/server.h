@@ -35,6 +35,7 @@ struct StorageOptions {
   bool localSocket = true;  // beside each TCP listener (A21)
   StorageClass storageClass = StorageClass::ANY;  // counts at the first registration only (J1)
   bool isClassDetected = false;                   // otherwise a view with another is logged
+  std::optional<size_t> badBlocksMax = {};        // for tests: fewer than kBadBlocksMax
 };
 
 struct StoreSeam {

@@ -26,17 +26,16 @@ status::Chains countChains(const View& view, Queries& queries) {
 }
 
 void sumUpStores(Cluster& cluster, ClusterSurvey::Result& result) {
-  std::set<BlockId> bad, lost;
-  for (auto& node : cluster.nodes()) {
-    for (auto& [block, isLost] : node.bad) {
-      bad.insert(block);
-      if (isLost) lost.insert(block);
-    }
+  auto nodes = cluster.nodes();
+  std::vector<const BadBlockReport*> reports;
+  for (auto& node : nodes) {
+    reports.push_back(&node.bad);
     result.movingBytes += node.moving ? node.moving->work().bytes : 0;
     result.mendedBlocks += node.scrub.mended;
   }
-  result.badBlocks = bad.size();
-  result.lostBlocks = lost.size();
+  auto counts = countBadBlocks(reports);
+  result.badBlocks = counts.repairable + counts.lost;
+  result.lostBlocks = counts.lost;
 }
 
 }  // namespace

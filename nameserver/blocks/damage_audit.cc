@@ -28,8 +28,11 @@ std::set<ChainId> DamageAudit::readReports() {
   reported_.clear();
   readStripeReports();
   for (auto& node : cluster_.nodes()) {
-    for (auto& [block, lost] : node.bad) {
+    for (auto& [block, lost] : node.bad.listed) {
       if (lost) reported_[block.chain()].blocks.insert(block);
+    }
+    for (auto& [chain, counts] : node.bad.unlisted) {
+      if (counts.lost != 0) reported_[chain].unlistedBlocks += counts.lost;
     }
   }
   std::set<ChainId> changed;
@@ -53,7 +56,9 @@ Task<void> DamageAudit::check(const ScanPage& page) {
   if (isFirst && reported_.contains(page.chain)) result.reported = reported_.at(page.chain);
   std::vector<Suspect> suspects;
   for (auto& block : page.blocks) {
-    bool isWhole = block.head && !block.head->isLost && !result.reported.blocks.contains(block.id);
+    bool mayBeLost =
+        result.reported.unlistedBlocks != 0 || result.reported.blocks.contains(block.id);
+    bool isWhole = block.head && !block.head->isLost && !mayBeLost;
     uint32_t intact = isWhole ? block.head->length : 0;
     for (auto& use : block.uses) {
       if (use.end > intact) suspects.push_back({use});

@@ -30,6 +30,7 @@ class DamageAudit final : public BlockVisitor {
   using Blocks = std::set<BlockId>;
   struct Losses {
     Blocks blocks;
+    uint64_t unlistedBlocks = 0;  // any block of the chain may be one of them
     uint64_t coldBlocks = 0;  // the scan tells which
     bool operator==(const Losses&) const = default;
   };

@@ -68,8 +68,7 @@ struct AdminPlanner {
     for (auto& [id, chain] : view.chains) {
       auto other = [&, of = id](const ChainMember& m) {
         auto& summary = stores.at(m.node);
-        return m.node != node.id && m.state == MemberState::SERVING && summary.alive &&
-               summary.bad.count(of) == 0;
+        return m.node != node.id && m.state == MemberState::SERVING && summary.hasSoundCopyOf(of);
       };
       count += chain.stateOf(node.id) != nullptr &&
                std::none_of(chain.members.begin(), chain.members.end(), other);

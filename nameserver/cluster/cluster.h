@@ -14,6 +14,7 @@
 #include "common/base/env.h"
 #include "common/cluster/view.h"
 #include "common/net/address.h"
+#include "nameserver/cluster/bad_block_report.h"
 #include "nameserver/cluster/latency.h"
 #include "nameserver/cluster/pool.h"
 #include "nameserver/cluster/progress.h"
@@ -112,8 +113,7 @@ struct NodeStatus {
   uint64_t totalBytes, freeBytes;
   uint64_t viewInstalled, viewSettled;
   std::string broken;
-  std::map<BlockId, bool>
-      bad;  // copies there that do not match their sums; whether no other is good
+  BadBlockReport bad;
   bool full;
   uint64_t heldBytes;
   ScrubReport scrub;

@@ -298,7 +298,7 @@ class Healer {
   void letGo(ChainInfo& chain) {
     if (chain.members.size() <= chain.replicas || lacks(chain)) return;
     auto sound = membersOf(chain, [&](auto& m) {
-      return serves(m) && store(m.node).summary.alive && !badAt(chain, m.node);
+      return serves(m) && store(m.node).summary.hasSoundCopyOf(chain.id);
     });
     auto going = membersOf(chain, [&](auto& m) { return !serves(m) && !comes(chain, m); });
     going.push_back(leaver(chain, membersOf(chain, serves)));

@@ -264,32 +264,31 @@ std::string blocksText(size_t count, const char* one, const char* many) {
 }
 
 void badBlocks(std::vector<HealthSentence>& all, const View& view, const StoreRegistry& registry) {
-  // Two stores may tell of the same one.
-  struct Told {
-    std::set<BlockId> blocks;
+  struct Reporters {
     std::string stores;
     uint64_t sinceMs = UINT64_MAX;
+
+    void add(const NodeInfo& node, const StoreLiveness& store) {
+      stores += (stores.empty() ? "" : ", ") + node.name;
+      sinceMs = std::min(sinceMs, store.badSinceMs);
+    }
   } lost, bad;
+  std::vector<const BadBlockReport*> reports;
+  std::set<ChainId> chains;
   for (auto& [id, node] : view.nodes) {
     auto store = registry.find(id);
     if (store == nullptr) continue;
-    for (auto told : {&lost, &bad}) {
-      bool any = false;
-      for (auto& [block, isLost] : store->bad) {
-        if (isLost != (told == &lost)) continue;
-        told->blocks.insert(block);
-        any = true;
-      }
-      if (!any) continue;
-      told->stores += (told->stores.empty() ? "" : ", ") + node.name;
-      told->sinceMs = std::min(told->sinceMs, store->badSinceMs);
-    }
+    reports.push_back(&store->bad);
+    auto toRepair = store->bad.chainsToRepair();
+    if (store->bad.hasLost()) lost.add(node, *store);
+    if (!toRepair.empty()) bad.add(node, *store);
+    chains.merge(toRepair);
   }
-  for (auto block : lost.blocks) bad.blocks.erase(block);
-  if (!lost.blocks.empty()) {
+  auto counts = countBadBlocks(reports);
+  if (counts.lost != 0) {
     all.push_back(
         {true, "BLOCKS_LOST",
-         blocksText(lost.blocks.size(), "is lost: no replica of it matches its checksums",
+         blocksText(counts.lost, "is lost: no replica of it matches its checksums",
                     "are lost: no replica of them matches its checksums") +
              " (" + lost.stores + ")",
          "reads of these parts of files fail (Input/output error)",
@@ -298,13 +297,13 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const StoreRe
          "disks of these stores",
          lost.sinceMs});
   }
-  if (!bad.blocks.empty()) {
-    bool alone = std::any_of(bad.blocks.begin(), bad.blocks.end(), [&](BlockId block) {
-      auto chain = view.chain(block.chain());
+  if (counts.repairable != 0) {
+    bool alone = std::ranges::any_of(chains, [&](ChainId id) {
+      auto chain = view.chain(id);
       return chain != nullptr && chain->servingCount() < 2;
     });
     all.push_back({alone, "BLOCKS_BAD",
-                   blocksText(bad.blocks.size(), "has a replica that fails its checksums",
+                   blocksText(counts.repairable, "has a replica that fails its checksums",
                               "have a replica that fails its checksums") +
                        " (" + bad.stores + ")",
                    alone ? "some reads fail until the stores with the other replicas return"

@@ -27,7 +27,7 @@ void stripeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // FRAGMENTS_TOGETHER, FRAGMENTS_BAD.
 
 void upkeep(std::vector<HealthSentence>& all, const HealthFacts& facts);
-// STORE_IMPAIRED, STORES_APART, REPLICAS_TOGETHER, STORE_SLOW, CHAINS_SHORT, SCRUB_LATE; STORE_DRAINING, a notice while it gets on; and the notices STORE_DRAINED, STORE_FILLING,
+// STORE_IMPAIRED, STORES_APART, REPLICAS_TOGETHER, STORE_SLOW, CHAINS_SHORT, SCRUB_LATE, STORE_UNVERIFIED; STORE_DRAINING, a notice while it gets on; and the notices STORE_DRAINED, STORE_FILLING,
 // STORE_MAINTAINED, STORE_NEARLY_FULL, DATA_MOVING, SCRUB_RUNNING, BLOCKS_MENDED.
 
 void classHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);

@@ -110,6 +110,14 @@ void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const Stor
   auto& scrub = store.scrub;
   auto read = std::to_string(scrub.read) + " of " +
               std::to_string(std::max(scrub.read, scrub.blocks)) + " blocks are read";
+  if (store.bad.isUnverified) {
+    all.push_back(notice(
+        "STORE_UNVERIFIED", node.name + " may have more bad replicas than it has found",
+        "some data may have fewer good replicas than it should; no other replica is dropped",
+        "it verifies and repairs all its blocks: " + read,
+        "keep the other stores running, and check its disk on " + node.host, scrub.beganSec));
+    all.back().notice = false;
+  }
   if (scrub.hurried) {
     all.push_back(notice("SCRUB_RUNNING", node.name + " is scrubbing",
                          "bad replicas are repaired as they are found", read, "dfs scrub status",

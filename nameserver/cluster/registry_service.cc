@@ -11,16 +11,12 @@ constexpr uint32_t kAsksMax = 65536;  // chains in one beat
 constexpr size_t kCommandBytesMax = 8192;
 constexpr size_t kRecordsPerAnswer = 64;  // that take as long as sending any answer
 constexpr uint32_t kDiskSawMax = 1024;
-constexpr size_t kBadBlocksMax = 1024;  // that a store tells of
 
-void noteBad(StoreLiveness& store, capnp::List<schema::Registration::BadBlock>::Reader told,
-             uint64_t nowMs) {
-  if (store.bad.empty()) store.badSinceMs = nowMs;
-  store.bad.clear();
-  for (auto b : told) {
-    if (store.bad.size() == kBadBlocksMax) break;
-    store.bad[BlockId(b.getBlock())] = b.getLost();
-  }
+void noteBad(StoreLiveness& store, schema::Registration::BeatParams::Reader beat, uint64_t nowMs) {
+  if (store.bad.count() == 0) store.badSinceMs = nowMs;
+  kj::Maybe<schema::Damage::Reader> damage;
+  if (beat.hasDamage()) damage = beat.getDamage();
+  store.bad = readBadBlocks(beat.getBad(), damage);
 }
 
 StoreTraffic trafficOf(schema::Registration::Traffic::Reader told) {
@@ -127,7 +123,7 @@ class RegistrationServer final : public schema::Registration::Server {
       if (!store->space.full()) store->fullSinceMs = store->lastBeatMs;
       store->space = fromWire(params.getSpace());
       store->broken = kj::mv(broken);
-      if (params.hasBad()) noteBad(*store, params.getBad(), store->lastBeatMs);
+      if (params.hasBad()) noteBad(*store, params, store->lastBeatMs);
       if (params.hasReport()) news = noteReport(*store, params.getReport()) || news;
       if (params.hasReport()) news = noteColdData(*store, params.getReport()) || news;
       store->asks = kj::mv(asks);
@@ -228,6 +224,7 @@ class RegistryServer final : public schema::Registry::Server {
       DiskReport disk;
       for (auto incarnation : params.getDiskSaw()) disk.saw.push_back(incarnation);
       disk.reports = params.hasHolds();
+      disk.bad = readBadBlocks({}, params.getDamage());
       bool beforeLeap = params.getHeard().getLeap() < ends->state.moment().leap;
       disk.untouched = params.getUntouched() &&
                        !beforeLeap;  // others may have gone on without it in the lost history

@@ -221,6 +221,8 @@ void StoreAdmission::noteDisk(NodeId node, const DiskReport& disk) {
   auto& store = c_.registry.liveness(node);
   store.canCompare = !disk.saw.empty();
   store.counting = disk.reports;
+  store.bad = disk.bad;
+  store.badSinceMs = store.lastBeatMs;
   if (disk.fragments != nullptr) store.noteFragments(disk.fragments);
   if (!disk.untouched) return;
   for (auto& chain : chainsWaitingFor(c_.view, node)) store.untouched.insert(chain.id);

@@ -23,6 +23,8 @@ struct DiskReport {
   // What it has of these is from before the last leap, and was not compared since (H6).
   bool isBeforeLeap = false;
   std::shared_ptr<const FragmentBytes> fragments;  // null: it knows no cold blocks
+  BadBlockReport
+      bad;  // known from the start, or another member could be dropped before the first heartbeat
 
   bool olderThan(uint64_t incarnation) const {  // than the disk on which that one has started
     return !saw.empty() && saw[0] < incarnation &&

@@ -109,9 +109,8 @@ StoreSummaries StoreRegistry::summaries(const View& view) const {
     summary.fragments = store->fragments;
     summary.fragmentBytes = store->fragmentBytes;
     summary.stripes = store->stripes;
-    for (auto& [block, lost] : store->bad) {
-      if (!lost) summary.bad.insert(block.chain());  // no member needs to stay for a lost one
-    }
+    summary.bad = store->bad.chainsToRepair();  // no member needs to stay for a lost block
+    summary.isUnverified = store->bad.isUnverified;
   }
   for (auto& [id, failure] : partialFailures(view, *this)) {
     all[id].suspicion = failure.suspicion;

@@ -56,7 +56,7 @@ struct StoreLiveness {
   StorageClass reportedClass = StorageClass::ANY;
   std::string broken;
   schema::Registration::Activity activity = {};
-  std::map<BlockId, bool> bad;  // corrupt replicas; true: no other replica is good
+  BadBlockReport bad;
   uint64_t badSinceMs = 0;
   std::map<ChainId, uint64_t> asks;  // chains for which it asks to serve, in that epoch
   bool canCompare = false;           // MemberReport

@@ -25,8 +25,13 @@ struct StoreSummary {
   uint64_t fragmentBytes = 0;                           // their sum; not in `held`
   std::shared_ptr<const StripeReports> stripes = {};    // of the chains that it heads, or null
   int64_t fragmentBytesComing = 0;  // less those that leave; set from a plan of the stripes
+  bool isUnverified = false;        // it may have bad copies in any chain (H13)
 
   uint64_t heldOf(ChainId chain) const { return held.of(chain); }
+  bool hasSoundCopyOf(ChainId chain) const {
+    // If it serves that chain. Another member may be dropped only for the sake of such copies (H2).
+    return alive && !isUnverified && !bad.contains(chain);
+  }
 };
 using StoreSummaries = std::map<NodeId, StoreSummary>;  // of every node of the view
 

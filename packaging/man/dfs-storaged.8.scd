@@ -86,7 +86,7 @@ trusted network.
 
 *--scrub-days* _N_
 	Verify every block within this many days (14), more slowly while serving clients, and repair bad replicas from good ones. When a bad
-	replica is found, all other blocks are verified at once. 0: never.
+	replica is found, all other blocks are verified at once. 0: only on request, or after signs of wide damage (*STORE_UNVERIFIED*).
 
 *--log-level* _LEVEL_
 	*debug*, *info*, *warning* or *error*.

@@ -209,10 +209,10 @@ SumsEntry BlockIndex::describeSums(BlockId block, const BlockRecord& record) {
   return record.sums ? *record.sums : groups_.load(block, record, ~UnitSet()).entry(record.length);
 }
 
-Task<Outcome<RangeDigests>> BlockIndex::rangeDigests(BlockId first, uint8_t bits, uint64_t salt) {
+Task<Outcome<KnownDigests>> BlockIndex::rangeDigests(BlockId first, uint8_t bits, uint64_t salt) {
   size_t level = std::find(kRangeBits.begin(), kRangeBits.end(), bits) - kRangeBits.begin();
   if (level + 1 >= kRangeBits.size() || rangeOf(first, bits) != first) co_return Errno::INVAL;
-  if (kv_.stage() != IndexKv::Stage::TREE) co_return Errno::NOT_SUP;
+  if (kv_.stage() != IndexKv::Stage::TREE) co_return KnownDigests();
   // Before and after the wait: the digests are of a moment in between.
   std::set<BlockId> unsure;
   auto collect = [&]() {
@@ -224,7 +224,7 @@ Task<Outcome<RangeDigests>> BlockIndex::rangeDigests(BlockId first, uint8_t bits
   auto parts = co_await digests_.partsOf(first, level);
   collect();
   for (auto part : unsure) parts[part] = checksum(bytesOf(recordKey(part)), salt);
-  co_return kj::mv(parts);
+  co_return KnownDigests(kj::mv(parts));
 }
 
 Layout BlockIndex::apply(const Intent& intent, BlockSums before) {
@@ -249,7 +249,10 @@ Layout BlockIndex::apply(const Intent& intent, BlockSums before) {
   }
   account(block, old, record);
   auto dropped = old.layout.without(record.layout);
-  if (old.sums && old.sums->slot != 0) dropped.slots[old.sums->slot] = {};
+  if (old.sums && old.sums->slot != 0) {
+    dropped.slots[old.sums->slot] = {};
+    sumSlots_.release(old.sums->slot);
+  }
   blockCount_ -= existed;
   if (intent.kind == Intent::Kind::PUT) {
     ++blockCount_;

@@ -53,7 +53,7 @@ class BlockIndex {
   std::vector<uint64_t> takeAbandonedSlots() { return std::exchange(abandonedSlots_, {}); }
   // Of damaged sums that a fetch has restored. To be dropped right before the next commit.
   SumsEntry describeSums(BlockId block, const BlockRecord& record);
-  Task<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits, uint64_t salt);
+  Task<Outcome<KnownDigests>> rangeDigests(BlockId first, uint8_t bits, uint64_t salt);
   // As in BlockStore. The salt must be this store's own.
 
   Layout apply(const Intent& intent, BlockSums before);

@@ -36,7 +36,7 @@ kj::ArrayPtr<kj::byte> UnitBuffer::at(UnitRun units) {
   return bytes.slice((units.first - run.first) * kUnitBytes, (units.end - run.first) * kUnitBytes);
 }
 
-Task<Outcome<BlockPiece>> BlockReader::read(BlockId block, uint32_t offset, uint32_t bytes) {
+Task<Outcome<BlockContents>> BlockReader::read(BlockId block, uint32_t offset, uint32_t bytes) {
   return readStable(block, {offset, bytes}, {}, From::ANYWHERE);
 }
 
@@ -54,8 +54,8 @@ Task<Errno> BlockReader::verify(BlockId block, UnitSet skipped) {
   co_return Errno::OK;
 }
 
-Task<Outcome<BlockPiece>> BlockReader::readStable(BlockId block, BlockSpan span, UnitSet skipped,
-                                                  From source) {
+Task<Outcome<BlockContents>> BlockReader::readStable(BlockId block, BlockSpan span, UnitSet skipped,
+                                                     From source) {
   // If an update and a whole checkpoint overtake a read, it may meet other bytes. Only what is wrong while nothing changes is corrupt.
   if (span.offset >= kBlockBytes) co_return Errno::INVAL;
   auto sumsFrom = source == From::DISK ? BlockIndex::Sums::STORED : BlockIndex::Sums::CACHED;
@@ -64,7 +64,7 @@ Task<Outcome<BlockPiece>> BlockReader::readStable(BlockId block, BlockSpan span,
     auto found = co_await parts_.index.fetch(block, unitsTouchedBy(span), sumsFrom);
     if (found.record == nullptr) co_return Errno::NO_BLOCK;
     auto& record = KJ_ASSERT_NONNULL(found.record);
-    if (isCold(block, record)) co_return Errno::NOT_SUP;
+    if (isCold(block, record)) co_return BlockContents(ColdBlock());
     KJ_IF_MAYBE(before, tried) {
       if (before->at == record.at && before->layout == record.layout &&
           before->doubtful == record.doubtful)
@@ -73,13 +73,13 @@ Task<Outcome<BlockPiece>> BlockReader::readStable(BlockId block, BlockSpan span,
     BlockSpan part{span.offset,
                    kj::min(span.bytes, record.length - kj::min(record.length, span.offset))};
     auto units = unitsTouchedBy(part) & ~skipped;
-    if (units.none()) co_return BlockPiece();
+    if (units.none()) co_return BlockContents();
     auto sums = found.sums.get(units);
     UnitBuffer buffer(units);
     auto bad = co_await readUnits(record.layout, units, sums, buffer, source);
     if (!bad.ok()) co_return bad.err();
-    if (bad->none() && skipped.any()) co_return BlockPiece();
-    if (bad->none()) co_return cutPiece(kj::mv(buffer), part, sums);
+    if (bad->none() && skipped.any()) co_return BlockContents();
+    if (bad->none()) co_return BlockContents(cutPiece(kj::mv(buffer), part, sums));
     tried = kj::mv(found.record);
   }
 }

@@ -24,7 +24,7 @@ class BlockReader {
   explicit BlockReader(StoreParts& parts) : parts_(parts) {}
   KJ_DISALLOW_COPY(BlockReader);
 
-  Task<Outcome<BlockPiece>> read(BlockId block, uint32_t offset, uint32_t bytes);
+  Task<Outcome<BlockContents>> read(BlockId block, uint32_t offset, uint32_t bytes);
   Task<Errno> verify(BlockId block, UnitSet skipped);  // both as in BlockStore
 
   Task<Outcome<UnitSet>> readUnits(Layout layout, UnitSet units, std::vector<uint64_t> sums,
@@ -32,7 +32,8 @@ class BlockReader {
   // Returns those that are lost or unreadable, or fail their sums. The rest of the buffer, which outlives the call, is undefined. IO.
 
  private:
-  Task<Outcome<BlockPiece>> readStable(BlockId block, BlockSpan span, UnitSet skipped, From source);
+  Task<Outcome<BlockContents>> readStable(BlockId block, BlockSpan span, UnitSet skipped,
+                                          From source);
   Task<UnitSet> findUnreadable(uint64_t slot, UnitSet units, UnitBuffer& into, From source);
 
   StoreParts& parts_;

@@ -31,7 +31,9 @@
 
 #include <array>
 #include <map>
+#include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 namespace dfs {
@@ -105,11 +107,15 @@ struct BlockPiece {
   kj::Array<uint64_t> sums;  // of what is in `data`, as in schema::Update
 };
 
+struct ColdBlock {};  // it has a manifest here, and no bytes
+using BlockContents = std::variant<BlockPiece, ColdBlock>;
+
 using ChainBytes = std::map<ChainId, uint64_t>;
 
 inline constexpr std::array<uint8_t, 6> kRangeBits{40, 32, 26, 20, 14, 8};
 // Persisted, and between stores: a chain's ids are cut into ranges of these sizes, each of which has a digest (C15).
 using RangeDigests = std::map<BlockId, uint64_t>;  // by the first id of a range
+using KnownDigests = std::optional<RangeDigests>;  // null: that store has none yet
 
 struct StoreCondition {
   uint32_t format = 0;
@@ -121,6 +127,8 @@ struct StoreCondition {
   int64_t lastDamageAtSec = 0;
   bool isOutOfDescriptors = false;  // within the last minute
   bool isIndexDiskFull = false;     // another file system than that of the blocks
+  uint64_t damagedSegments =
+      0;  // files found missing, short or unusable since the start; each wakes nextDamage()
 };
 
 inline constexpr const char* kLostUpdatesFile =
@@ -172,8 +180,18 @@ class BlockStore {
   virtual kj::Promise<void> accept(BlockId block) = 0;
   // A doubtful block has been compared, or there is nobody to compare with: sums are made anew from
   // what lies there. The caller keeps the block's turn until it resolves; dropping it stops nothing.
-  virtual kj::Promise<Outcome<BlockPiece>> read(BlockId block, uint32_t offset, uint32_t bytes) = 0;
-  // NO_BLOCK, CORRUPT (also where the disk cannot read it), IO. Shorter than asked at `length`. NOT_SUP: it is cold.
+  virtual kj::Promise<Outcome<BlockContents>> readAny(BlockId block, uint32_t offset,
+                                                      uint32_t bytes) = 0;
+  // NO_BLOCK, CORRUPT (also where the disk cannot read it), IO. Shorter than asked at `length`.
+  kj::Promise<Outcome<BlockPiece>> read(BlockId block, uint32_t offset, uint32_t bytes) {
+    // For callers that have seen a replica or a fragment here. STALE: the block has become cold since.
+    return readAny(block, offset, bytes)
+        .then([](Outcome<BlockContents> got) -> Outcome<BlockPiece> {
+          if (!got.ok()) return got.err();
+          if (auto* piece = std::get_if<BlockPiece>(&*got)) return kj::mv(*piece);
+          return Errno::STALE;
+        });
+  }
   virtual Outcome<kj::Array<kj::byte>> filled(BlockId block) = 0;
   // One bit for each unit of a block, lowest first: whether it holds more than zeros. NO_BLOCK, IO.
   virtual UnitSet allocated(BlockId block) = 0;
@@ -213,9 +231,9 @@ class BlockStore {
   // As stored: of whole units, padded with zeros. 0: a hole. Where they cannot be read, one that nothing matches.
   virtual uint64_t digest(BlockId block) = 0;
   // Of its sums and length: equal for equal bytes. Of a cold block, the id of its manifest.
-  virtual kj::Promise<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits) = 0;
+  virtual kj::Promise<Outcome<KnownDigests>> rangeDigests(BlockId first, uint8_t bits) = 0;
   // Of the parts of the next smaller size in kRangeBits that have blocks. Equal at two stores if these are committed and equal there.
-  // NOT_SUP: not before the conversion has ended. INVAL: that is no range with parts.
+  // There are none before the conversion has ended. INVAL: that is no range with parts.
   virtual kj::Promise<Errno> verify(BlockId block, UnitSet skipped = {}) = 0;
   // Reads all other units from the disk, past the page cache.
   virtual kj::Promise<void> tidy(BlockId block) = 0;

@@ -158,6 +158,18 @@ UnitSet BlockUpdater::worthRelocating(const UnitSet& overwritten) {
 }
 
 Task<Errno> BlockUpdater::store(Update& update, bool mayRelocate) {
+  // An overwrite goes through the log, and would learn too late that its file is unusable.
+  for (const auto& entry : update.record.layout.slots) {
+    if (!parts_.segments.isOpen(entry.first)) co_await parts_.segments.tryToOpen(entry.first);
+  }
+  auto err = Errno::CORRUPT;
+  for (uint32_t i = 0; i < kPlacementsMax && err == Errno::CORRUPT; ++i)
+    err = co_await placeAndWrite(update, mayRelocate);
+  if (err == Errno::NO_SPACE) parts_.room.noteRefusal();
+  co_return parts_.health.check(err, "writing a block");
+}
+
+Task<Errno> BlockUpdater::placeAndWrite(Update& update, bool mayRelocate) {
   auto& allocator = parts_.allocator;
   auto& record = update.record;
   while (allocator.isPunching(record.layout)) co_await allocator.punched();
@@ -177,9 +189,7 @@ Task<Errno> BlockUpdater::store(Update& update, bool mayRelocate) {
   update.direct.add(
       allocator.assign(update.claim, record, (units & ~placed) | update.preallocated));
   if (update.direct.slots.empty()) co_return Errno::OK;
-  auto err = co_await update.units.write(parts_.segments, update.direct);
-  if (err == Errno::NO_SPACE) parts_.room.noteRefusal();
-  co_return parts_.health.check(err, "writing a block");
+  co_return co_await update.units.write(parts_.segments, update.direct);
 }
 
 Intent BlockUpdater::intentOf(Update& update) {

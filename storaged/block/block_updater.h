@@ -32,6 +32,7 @@ class BlockUpdater {
   Task<Errno> buildUnits(Update& update);
   Task<Errno> carryOver(Update& update);
   Task<Errno> store(Update& update, bool mayRelocate);
+  Task<Errno> placeAndWrite(Update& update, bool mayRelocate);  // CORRUPT: a file is unusable
   UnitSet worthRelocating(const UnitSet& overwritten);
   Intent intentOf(Update& update);
 

@@ -14,7 +14,8 @@ Task<void> Checkpointer::run() {
   auto& clock = parts_.env.clock;
   for (auto lastMs = clock.bootMs(); !closing_ && !parts_.health.failed();) {
     if (parts_.allocator.droppedBytes() >= kFreeSoonBytes) parts_.checkpoint.soon();
-    bool hasWork = parts_.index.isDirty() || parts_.allocator.hasDropped();
+    bool hasWork =
+        parts_.index.isDirty() || parts_.allocator.hasDropped() || parts_.sumSlots.hasDeferred();
     auto periodMs = parts_.allocator.hasDropped() ? kFreeEveryMs : kCheckpointEveryMs;
     if (parts_.checkpoint.isDue() || (hasWork && clock.bootMs() >= lastMs + periodMs)) {
       auto err = co_await checkpoint();

@@ -12,7 +12,9 @@ Task<void> DiskBlockStore::start(StoreUse use) {
   auto recovered = co_await recover(parts_, reader_);
   journal_.start(recovered.sequence);
   tasks_.add(checkpointer_.run());
-  if (use == StoreUse::SERVICE) tasks_.add(catchUp(kj::mv(recovered)));
+  if (use != StoreUse::SERVICE) co_return;
+  tasks_.add(parts_.segments.checkExpectedFiles());
+  tasks_.add(catchUp(kj::mv(recovered)));
 }
 
 Task<void> DiskBlockStore::catchUp(Recovered recovered) {

@@ -29,7 +29,8 @@ class DiskBlockStore final : public BlockStore {
   kj::Promise<Errno> apply(BlockWrite write) override { return updater_.apply(kj::mv(write)); }
   void commit(BlockId block, BlockVersion at) override { journal_.commit(block, at); }
   kj::Promise<void> accept(BlockId block) override;
-  kj::Promise<Outcome<BlockPiece>> read(BlockId block, uint32_t offset, uint32_t bytes) override {
+  kj::Promise<Outcome<BlockContents>> readAny(BlockId block, uint32_t offset,
+                                              uint32_t bytes) override {
     return reader_.read(block, offset, bytes);
   }
   Outcome<kj::Array<kj::byte>> filled(BlockId block) override;
@@ -54,7 +55,7 @@ class DiskBlockStore final : public BlockStore {
   kj::Promise<std::vector<uint64_t>> sums(BlockId block, uint32_t firstUnit,
                                           uint32_t count) override;
   uint64_t digest(BlockId block) override;
-  kj::Promise<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits) override {
+  kj::Promise<Outcome<KnownDigests>> rangeDigests(BlockId first, uint8_t bits) override {
     return index().rangeDigests(first, bits, since());
   }
   kj::Promise<Errno> verify(BlockId block, UnitSet skipped) override {

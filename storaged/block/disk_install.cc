@@ -151,9 +151,13 @@ bool DiskInstall::hasRoomFor(size_t units) {
 Task<Errno> DiskInstall::store(NewUnits units, UnitSet wanted) {
   if (!hasRoomFor(wanted.count())) co_return Errno::NO_SPACE;
   unitsStored_ += wanted.count();
-  auto places = parts_.allocator.assign(claim_, intent_.record, wanted);
-  intent_.record.layout.add(places);
-  auto err = co_await units.write(parts_.segments, kj::mv(places));
+  auto err = Errno::CORRUPT;  // a file is unusable
+  for (uint32_t i = 0; i < kPlacementsMax && err == Errno::CORRUPT; ++i) {
+    auto places = parts_.allocator.assign(claim_, intent_.record, wanted);
+    intent_.record.layout.add(places);
+    err = co_await units.write(parts_.segments, places);
+    if (err == Errno::CORRUPT) intent_.record.layout = intent_.record.layout.only(~wanted);
+  }
   if (err == Errno::NO_SPACE) parts_.room.noteRefusal();
   co_return parts_.health.check(err, "installing a block");
 }

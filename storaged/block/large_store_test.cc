@@ -40,7 +40,7 @@ struct ManyBlocks : World {
     EXPECT_EQ(auditIndex(*store), "");
   }
   RangeDigests digests(uint8_t bits = kRangeBits[0]) {
-    return *store->rangeDigests(BlockId(ChainId(1), 0), bits).wait(sim.scope);
+    return store->rangeDigests(BlockId(ChainId(1), 0), bits).wait(sim.scope)->value();
   }
 
   std::map<uint64_t, std::string> texts;
@@ -77,8 +77,9 @@ TEST(LargeStore, B11AConversionUnderLoadSurvivesPowerCutsAndEndsWithTheDigestsOf
   std::map<uint8_t, RangeDigests> converted;
   {
     ManyBlocks w(1500, Format::LMDB);
-    EXPECT_EQ(w.store->rangeDigests(BlockId(ChainId(1), 0), kRangeBits[0]).wait(w.sim.scope).err(),
-              Errno::NOT_SUP);
+    EXPECT_FALSE(w.store->rangeDigests(BlockId(ChainId(1), 0), kRangeBits[0])
+                     .wait(w.sim.scope)
+                     ->has_value());
     uint32_t cutsAmid = 0;
     for (auto last = w.store->condition(); w.store->condition().format != kStoreFormat;) {
       w.store->convertFormat();

@@ -1,5 +1,7 @@
 #include "storaged/block/segments.h"
 
+#include "storaged/block/scrub_mark.h"
+
 #include <kj/debug.h>
 #include <kj/vector.h>
 
@@ -33,6 +35,12 @@ uint64_t fileOffset(uint64_t slot, uint32_t offset) {
   return (slot - firstSlotIn(segmentOf(slot))) * bytesIn(slot) + offset;
 }
 
+bool isFaultOfFile(Errno err) {
+  // Of an open. The others concern the whole file system, the process or its rights.
+  return err == Errno::IO || err == Errno::STALE || err == Errno::IS_DIR || err == Errno::LOOP ||
+         err == Errno::NO_DATA;
+}
+
 }  // namespace
 
 Segments::Segments(Env& env, size_t openFilesMax)
@@ -52,18 +60,74 @@ Task<Outcome<kj::Own<Segments::File>>> Segments::open(uint64_t segment, WhenFull
   if (file->disk.get() != nullptr) co_return kj::mv(file);
   auto turn = co_await file->opening.alone();
   if (file->disk.get() != nullptr) co_return kj::mv(file);
-  auto name = segmentName(segment);
-  auto opened = co_await env_.disk.open(name, OpenMode::CREATE);
+  auto opened = co_await openOrMake(segment);
   if (!opened.ok()) co_return opened.err();
+  file->disk = kj::mv(*opened);
+  co_return kj::mv(file);
+}
+
+Task<Outcome<kj::Own<DiskFile>>> Segments::openOrMake(uint64_t segment) {
+  auto name = segmentName(segment);
+  bool isExpected = expected_.contains(segment);
+  auto opened = co_await env_.disk.open(name, isExpected ? OpenMode::MUST_EXIST : OpenMode::CREATE);
+  if (isExpected && opened.err() == Errno::NO_ENT) {
+    co_await noteDamage(segment, "is missing");
+    opened = co_await env_.disk.open(name, OpenMode::CREATE);
+  } else if (isExpected && opened.ok() && punches_ && (*opened)->size() < kSegmentBytes) {
+    co_await noteDamage(segment, "is shorter than it should be");
+  }
+  if (isFaultOfFile(opened.err())) {
+    if (unusable_.insert(segment).second && health_ != nullptr) {
+      health_->survived(std::string(name.cStr()) + " cannot be opened, and is no longer used");
+      if (isExpected) co_await noteDamage(segment, "cannot be opened");
+    }
+    co_return Errno::CORRUPT;
+  }
+  if (!opened.ok()) co_return opened.err();
+  unusable_.erase(segment);
   if ((*opened)->size() < kSegmentBytes) {
     dirtyDirectories_.insert(kindOf(segment) == kSumsKind ? "sums" : "segments");
     // Its full size at once: writes that extend a file go one at a time.
     auto err = Errno::OK;
     if (punches_) err = co_await (*opened)->truncate(kSegmentBytes);
     if (err != Errno::OK) co_return err;
+    if (punches_) dirty_.insert(segment);  // or after a power cut it would look truncated
   }
-  file->disk = kj::mv(*opened);
-  co_return kj::mv(file);
+  expected_.insert(segment);
+  co_return kj::mv(opened);
+}
+
+Task<void> Segments::noteDamage(uint64_t segment, const char* what) {
+  // Only a scrub can tell whether blocks are affected. The mark comes first: making the file anew removes the evidence.
+  expected_.erase(segment);  // once is enough
+  if (health_ == nullptr) co_return;
+  auto message = kj::str(segmentName(segment), " ", what, ": all blocks will be verified");
+  KJ_LOG(WARNING, message);
+  (void)co_await setScrubMark(env_.disk);  // BadBlocks tries again
+  health_->noteDamagedSegment();
+}
+
+void Segments::expectFilesBelow(uint64_t slot) {
+  for (auto segment = firstSlot(kindOf(slot)); firstSlotIn(segment) < slot; ++segment)
+    expected_.insert(segment);
+}
+
+Task<void> Segments::checkExpectedFiles() {
+  for (auto next = expected_.begin(); next != expected_.end();) {
+    auto segment = *next;
+    if (alreadyOpen(segment).get() == nullptr) {
+      // Not through open(), which would displace the files that are in use.
+      auto name = segmentName(segment);
+      auto file = co_await env_.disk.open(name, OpenMode::MUST_EXIST);
+      if (!file.ok() || (punches_ && (*file)->size() < kSegmentBytes))
+        co_await tryToOpen(firstSlotIn(segment));
+    }
+    next = expected_.upper_bound(segment);
+  }
+}
+
+Task<void> Segments::tryToOpen(uint64_t slot) {
+  (void)co_await open(segmentOf(slot));  // other errors recur where the file is needed
 }
 
 kj::Own<Segments::File> Segments::alreadyOpen(uint64_t segment) {
@@ -118,6 +182,8 @@ Task<Errno> Segments::read(uint64_t slot, uint32_t offset, kj::ArrayPtr<kj::byte
   auto file = alreadyOpen(segmentOf(slot));
   if (file.get() == nullptr) {
     auto opened = co_await open(segmentOf(slot));
+    // Without room, a missing file cannot be made anew.
+    if (opened.err() == Errno::CORRUPT || opened.err() == Errno::NO_SPACE) co_return Errno::IO;
     if (!opened.ok()) co_return opened.err();
     file = kj::mv(*opened);
   }
@@ -143,13 +209,16 @@ Task<Errno> Segments::allocate(uint64_t slot, UnitSet units) {
   co_return Errno::OK;
 }
 
-Task<Errno> Segments::punch(uint64_t slot, BlockSpan span) {
+Task<Outcome<Segments::Space>> Segments::punch(uint64_t slot, BlockSpan span) {
   auto file = co_await open(segmentOf(slot));
+  if (file.err() == Errno::CORRUPT || file.err() == Errno::NO_SPACE) co_return Space::KEPT;
   if (!file.ok()) co_return file.err();
   auto err = co_await (*file)->disk->punch(fileOffset(slot, span.offset), span.bytes);
   punches_ = err != Errno::NOT_SUP;
   hasFailedPunch_ = hasFailedPunch_ || err == Errno::NO_SPACE;
-  co_return err;
+  if (err == Errno::NOT_SUP || err == Errno::NO_SPACE) co_return Space::KEPT;
+  if (err != Errno::OK) co_return err;
+  co_return Space::FREED;
 }
 
 Task<void> Segments::punchFrom(uint64_t slot) {
@@ -183,6 +252,7 @@ Task<Errno> Segments::empty(uint64_t segment) {
 Task<Outcome<Segments::Occupied>> Segments::occupied(uint64_t segment) {
   auto file = co_await open(segment);
   if (file.err() == Errno::NO_SPACE) co_return Occupied{};  // it could not even be made
+  if (file.err() == Errno::CORRUPT) co_return Occupied{};   // its space is of no use
   if (!file.ok()) co_return file.err();
   auto bytes = co_await (*file)->disk->allocatedBytes();
   if (!bytes.ok()) co_return bytes.err();
@@ -192,6 +262,8 @@ Task<Outcome<Segments::Occupied>> Segments::occupied(uint64_t segment) {
 
 Task<Errno> Segments::syncFile(uint64_t segment) {
   auto file = co_await open(segment, WhenFull::EXCEED);
+  // A file that this process has written is still open. What an earlier one wrote there is damaged.
+  if (file.err() == Errno::CORRUPT || file.err() == Errno::NO_SPACE) co_return Errno::OK;
   if (!file.ok()) co_return file.err();
   co_return co_await (*file)->disk->sync();
 }

@@ -3,6 +3,9 @@
 // of kBlockBytes, `segments/4k-NNNNNN` and its like the smaller ones, `sums/NNNNNN` those for sums. They are made when first used.
 // Without hole punching a file is only as long as it was written, which tells the slots that have space from the others.
 //
+// A file that should have data and is missing or short is made anew; its units then fail their sums. One that cannot be opened, as with
+// a bad inode, is *unusable*: reads fail, writes return CORRUPT, and nothing new may be placed there. Both call for a scrub (B15).
+//
 // Thread: the loop's. Owner: DiskBlockStore.
 
 #include "common/async/task.h"
@@ -12,6 +15,7 @@
 #include "storaged/block/read_once.h"
 #include "storaged/block/shared_sync.h"
 #include "storaged/block/slots.h"
+#include "storaged/block/store_health.h"
 
 #include <map>
 #include <set>
@@ -21,9 +25,13 @@ namespace dfs::block {
 
 inline constexpr uint32_t kLargeBytes = 256u << 10;  // worth a seek, and no place in the page cache
 
+inline constexpr uint32_t kPlacementsMax =
+    4;  // a write that meets so many unusable files in a row has a failed disk
+
 class Segments {
  public:
   explicit Segments(Env& env, size_t openFilesMax = 16'384);  // or what the disk allows
+  Segments(Env& env, StoreHealth& health) : Segments(env) { health_ = &health; }
   KJ_DISALLOW_COPY(Segments);
 
   Task<Errno> write(uint64_t slot, uint32_t offset, Bytes data);
@@ -32,8 +40,9 @@ class Segments {
                    From source = From::ANYWHERE);
   // The page cache keeps what is read in small pieces, and large ones that are read a second time.
   Task<Errno> allocate(uint64_t slot, UnitSet units);  // so that writes there do not meet NO_SPACE
-  Task<Errno> punch(uint64_t slot, BlockSpan span);
-  // It may extend over the segment's following slots. NOT_SUP, NO_SPACE.
+  enum class Space { FREED, KEPT };  // KEPT: the file system cannot punch, or needs room for it
+  Task<Outcome<Space>> punch(uint64_t slot, BlockSpan span);
+  // It may extend over the segment's following slots.
   Task<void> punchFrom(
       uint64_t slot);  // to the end of the last file of its kind, as far as that works
   bool punches() const { return punches_; }  // until the file system has refused to
@@ -47,7 +56,16 @@ class Segments {
   Task<Outcome<Occupied>> occupied(uint64_t segment);
   void makeDoWithFewerFiles();  // for a minute: the process has run out of descriptors
 
-  void markDirty(uint64_t slot) { dirty_.insert(segmentOf(slot)); }
+  void expectFilesBelow(uint64_t slot);  // of its kind: the durable index says that they were used
+  Task<void> checkExpectedFiles();       // finds the damaged ones, which nobody may read for long
+  bool isUnusable(uint64_t slot) const { return unusable_.contains(segmentOf(slot)); }
+  bool isOpen(uint64_t slot) { return alreadyOpen(segmentOf(slot)).get() != nullptr; }
+  Task<void> tryToOpen(uint64_t slot);  // afterwards isUnusable() is up to date
+
+  void markDirty(uint64_t slot) {
+    dirty_.insert(segmentOf(slot));
+    expected_.insert(segmentOf(slot));
+  }
   // At a start: a killed process has written there, and nobody knows whether it was synced.
   kj::Promise<Errno> sync() { return syncs_.next(); }
   // Everything whose write() or allocate() has resolved is on the disk.
@@ -61,6 +79,8 @@ class Segments {
   };
   enum class WhenFull { SYNC_AND_CLOSE, EXCEED };
   Task<Outcome<kj::Own<File>>> open(uint64_t segment, WhenFull whenFull = WhenFull::SYNC_AND_CLOSE);
+  Task<Outcome<kj::Own<DiskFile>>> openOrMake(uint64_t segment);  // CORRUPT: it is unusable
+  Task<void> noteDamage(uint64_t segment, const char* what);
   kj::Own<File> alreadyOpen(uint64_t segment);  // or null
   size_t openLimit();
   bool closeOne();
@@ -68,6 +88,7 @@ class Segments {
   Task<Errno> syncOnce();
 
   Env& env_;
+  StoreHealth* health_ = nullptr;
   const size_t openMax_;  // more stay open while they are in use
   size_t fewerFiles_ = 0;
   uint64_t fewerUntilMs_ = 0;
@@ -75,6 +96,8 @@ class Segments {
   ReadOnce readOnce_{kPiecesRemembered};
   std::map<uint64_t, kj::Own<File>> files_;
   uint64_t closeNext_ = 0;
+  std::set<uint64_t> expected_;  // segments whose files must exist
+  std::set<uint64_t> unusable_;  // until an open succeeds
   std::set<uint64_t> dirty_;  // segments written since their last sync began
   std::set<std::string> dirtyDirectories_{
       "segments", "sums"};  // a file may have been made there since their last sync

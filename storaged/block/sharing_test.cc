@@ -166,6 +166,32 @@ TEST(Overwrites, OfPreallocatedUnitsGoOnWithoutAFreeByte) {
   EXPECT_EQ(disk.usedBytes(), full) << "the ballast was not needed";
 }
 
+TEST(SumSlots, R5OverwritesAndStartsGoOnWithoutRoomForChecksums) {
+  World w(1);
+  std::string text(kWriteBytesMax, 'a');
+  ASSERT_EQ(w.apply(kBlock, 1, 0, text), Errno::OK);
+  w.sim.pass(31'000);
+  // Another program takes whatever space is freed.
+  auto& disk = w.machine().disk;
+  auto keepFull = [&]() { disk.setCapacity(disk.usedBytes()); };
+  keepFull();
+  disk.onStep(keepFull);
+  auto ballast = w.sim.wait(w.process->env.disk.open("ballast", OpenMode::MUST_EXIST));
+  ASSERT_EQ(w.sim.wait((*ballast)->truncate(0)), Errno::OK);
+  *ballast = nullptr;
+  for (uint64_t version = 2; version < 5; ++version) {
+    text.replace(0, kUnitBytes, kUnitBytes, static_cast<char>('a' + version));
+    ASSERT_EQ(w.apply(kBlock, version, 0, text.substr(0, kUnitBytes)), Errno::OK);
+    ASSERT_EQ(w.sync(), Errno::OK);
+    w.sim.pass(31'000);
+    EXPECT_TRUE(w.all(kBlock) == text);
+  }
+  w.powerCut();
+  w.open();
+  EXPECT_TRUE(w.all(kBlock) == text);
+  disk.onStep(nullptr);
+}
+
 TEST(Segments, ClosedFilesAreOpenedAgain) {
   World w(1);
   {

@@ -9,7 +9,10 @@ SlotPool::SlotPool(Segments& segments, IndexKv& kv) : segments_(segments), free_
 }
 
 void SlotPool::wereUsed(const Ends& ends) {
-  for (size_t kind = 0; kind < ends.size(); ++kind) ends_[kind] = kj::max(ends_[kind], ends[kind]);
+  for (size_t kind = 0; kind < ends.size(); ++kind) {
+    ends_[kind] = kj::max(ends_[kind], ends[kind]);
+    segments_.expectFilesBelow(ends[kind]);
+  }
 }
 
 void SlotPool::wereUsed(const Layout& layout) {
@@ -69,7 +72,7 @@ Task<void> SlotPool::allMarked() {
 }
 
 uint64_t SlotPool::take(size_t kind) {
-  if (marking_) return ends_[kind]++;
+  if (marking_) return takeUnused(kind);
   // In rotation, or one with too little space would be tried again and again on a full disk.
   auto slot = lowestKept(std::max(nextKept_[kind], firstSlot(kind)));
   if (!slot) slot = lowestKept(firstSlot(kind));
@@ -80,19 +83,32 @@ uint64_t SlotPool::take(size_t kind) {
     setKept(segmentOf(*slot), kept);
   } else {
     slot = free_.lowest(firstSlot(kind));
-    while (slot && busy_.contains(segmentOf(*slot)))
-      slot = free_.lowest(firstSlotIn(segmentOf(*slot) + 1));
+    while (slot && !mayTake(*slot)) slot = free_.lowest(firstSlotIn(segmentOf(*slot) + 1));
   }
-  if (!slot) return ends_[kind]++;
+  if (!slot) return takeUnused(kind);
   KJ_ASSERT(free_.remove(*slot));
   return *slot;
+}
+
+bool SlotPool::mayTake(uint64_t slot) const {
+  return !busy_.contains(segmentOf(slot)) && !segments_.isUnusable(slot);
+}
+
+uint64_t SlotPool::takeUnused(size_t kind) {
+  auto& end = ends_[kind];
+  while (segments_.isUnusable(end)) {
+    auto behind = firstSlotIn(segmentOf(end) + 1);
+    free_.add(end, behind);
+    end = behind;
+  }
+  return end++;
 }
 
 std::optional<uint64_t> SlotPool::lowestKept(uint64_t from) {
   for (auto kept = kept_.lower_bound(segmentOf(from));
        kept != kept_.end() && kindOf(kept->first) == kindOf(from); ++kept) {
     auto slot = free_.lowest(std::max(from, firstSlotIn(kept->first)));
-    if (slot && *slot < kept->second.end && !busy_.contains(kept->first)) return slot;
+    if (slot && *slot < kept->second.end && mayTake(*slot)) return slot;
   }
   return std::nullopt;
 }
@@ -104,11 +120,8 @@ void SlotPool::setKept(uint64_t segment, Kept kept) {
   keptBytes_ += bytes;
 }
 
-Task<Errno> SlotPool::punchRun(uint64_t first, uint64_t end) {
-  BlockSpan all{0, static_cast<uint32_t>((end - first) * bytesIn(first))};
-  auto err = co_await segments_.punch(first, all);
-  co_return err == Errno::NO_SPACE ? Errno::NOT_SUP
-                                   : err;  // some need room to cut a file into more pieces
+Task<Outcome<Segments::Space>> SlotPool::punchRun(uint64_t first, uint64_t end) {
+  return segments_.punch(first, {0, static_cast<uint32_t>((end - first) * bytesIn(first))});
 }
 
 Task<Errno> SlotPool::release(std::vector<uint64_t> slots) {
@@ -120,11 +133,11 @@ Task<Errno> SlotPool::release(std::vector<uint64_t> slots) {
            segmentOf(slots[end]) == segmentOf(slot)) {
       ++end;
     }
-    auto err = co_await punchRun(slot, slot + (end - first));
-    if (err != Errno::OK && err != Errno::NOT_SUP) co_return err;
+    auto space = co_await punchRun(slot, slot + (end - first));
+    if (!space.ok()) co_return space.err();
     co_await free_.prefetch(slot);
     free_.add(slot, slot + (end - first));
-    if (err != Errno::OK) unpunched.insert(segmentOf(slot));
+    if (*space == Segments::Space::KEPT) unpunched.insert(segmentOf(slot));
   }
   for (auto segment : unpunched) {
     auto err = co_await settleUnpunched(segment);
@@ -141,8 +154,9 @@ Task<Outcome<uint64_t>> SlotPool::punchFree(uint64_t from) {
   auto end = free_.runEnd(*first, usedEndOf(segment));
   auto busy = busy_.insert(segment);
   KJ_DEFER(busy_.erase(busy));
-  auto err = co_await punchRun(*first, end);
-  if (err == Errno::NOT_SUP) err = co_await settleUnpunched(segment);
+  auto space = co_await punchRun(*first, end);
+  auto err = space.err();
+  if (space.ok() && *space == Segments::Space::KEPT) err = co_await settleUnpunched(segment);
   if (err != Errno::OK) co_return err;
   co_return end;
 }

@@ -49,7 +49,9 @@ class SlotPool {
     uint64_t end;  // they lie before this slot
   };
 
-  Task<Errno> punchRun(uint64_t first, uint64_t end);  // within a segment
+  bool mayTake(uint64_t slot) const;
+  uint64_t takeUnused(size_t kind);
+  Task<Outcome<Segments::Space>> punchRun(uint64_t first, uint64_t end);  // within a segment
   Task<Errno> settleUnpunched(uint64_t segment);       // empties it if it is unused, or measures it
   std::optional<uint64_t> lowestKept(uint64_t from);   // of the same kind
   void setKept(uint64_t segment, Kept kept);

@@ -45,6 +45,10 @@ class StoreHealth final : public kj::TaskSet::ErrorHandler, public DamageListene
     leaveService({kj::Exception::Type::FAILED, __FILE__, __LINE__,
                   kj::str("the disk is damaged: this store is out of service; ", what.c_str())});
   }
+  void noteDamagedSegment() {
+    ++condition_.damagedSegments;
+    damaged_.wake();
+  }
   void noteNew() { condition_.isNew = true; }
   void noteLostUpdates() { condition_.hasLostUpdates = true; }
   const StoreCondition& condition() const { return condition_; }

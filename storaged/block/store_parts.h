@@ -39,7 +39,7 @@ struct StoreParts {
   StoreHealth health;
   CheckpointTrigger checkpoint{env.clock};
   Ballast ballast{env};
-  Segments segments{env};
+  Segments segments{env, health};
   WriteBack writeBack{segments};
   SumSlots sumSlots{env.clock, segments, writeBack, ballast};
   IndexKv kv{env, health, [this]() -> kj::Promise<Errno> { return sumSlots.writePlaced(); }};

@@ -14,9 +14,11 @@ constexpr size_t kSumSlotsPerSlice = 256;
 std::optional<BlockSums> SumSlots::inMemory(BlockId block, const SumsEntry& entry) const {
   if (entry.isInline()) return BlockSums(entry, entry.inlined);
   if (entry.slot == 0) return changed_.at(block);
-  auto placed = placed_.find(entry.slot);
-  if (placed == placed_.end()) return std::nullopt;
-  return BlockSums(entry, decodeSums(bytesOf(placed->second)));
+  for (const auto* unwritten : {&placed_, &deferred_}) {
+    auto found = unwritten->find(entry.slot);
+    if (found != unwritten->end()) return BlockSums(entry, decodeSums(bytesOf(found->second)));
+  }
+  return std::nullopt;
 }
 
 Task<std::optional<BlockSums>> SumSlots::read(SumsEntry entry) {
@@ -73,22 +75,31 @@ std::vector<BlockId> SumSlots::changed() const {
 
 void SumSlots::place(BlockId block, uint64_t slot, SumsEntry& entry) {
   auto& bytes = placed_[slot] = encodeSums(changed_.extract(block).mapped().get(entry.data));
+  deferred_.erase(slot);
   entry.slot = slot;
   entry.checksum = checksum(bytesOf(bytes), slot);
 }
 
+Task<Errno> SumSlots::write(uint64_t slot, std::string bytes) {
+  bytes.resize(size_t{unitsUpTo(bytes.size())} * kUnitBytes);
+  co_return co_await segments_.write(slot, 0, bytesOf(bytes));
+}
+
 Task<Errno> SumSlots::writePlaced() {
+  placed_.merge(deferred_);
   if (placed_.empty()) co_return Errno::OK;
   WorkBudget budget(clock_.timer(), kSumSlotsPerSlice);
+  bool hasBorrowed = false;
   for (const auto& entry : placed_) {
-    auto units = entry.second;
-    units.resize(size_t{unitsUpTo(units.size())} * kUnitBytes);
-    auto err = co_await segments_.write(entry.first, 0, bytesOf(units));
-    if (err == Errno::NO_SPACE) {  // the end of the checkpoint frees the slots that these replace
+    auto err = co_await write(entry.first, entry.second);
+    if (err == Errno::NO_SPACE && !std::exchange(hasBorrowed, true)) {
+      // The end of the checkpoint frees the slots that these replace.
       co_await ballast_.lend(placed_.size() * kSlotBytes[kSumsKind]);
-      err = co_await segments_.write(entry.first, 0, bytesOf(units));
+      err = co_await write(entry.first, entry.second);
     }
-    if (err != Errno::OK) co_return err;
+    if (err == Errno::NO_SPACE && deferred_.size() < kDeferredMax) deferred_.insert(entry);
+    // Those for an unusable file are computed anew, too.
+    if (err != Errno::OK && err != Errno::NO_SPACE && err != Errno::CORRUPT) co_return err;
     co_await budget.spend(1);
   }
   auto err = co_await segments_.sync();

@@ -1,6 +1,7 @@
 #pragma once
 // The checksums of large blocks, each block's in a slot of its own outside the index (B10). Changed ones stay in memory, since the log
 // has the changes, and a checkpoint writes them to a new slot before it commits the index that names it.
+// On a full disk the checkpoint goes ahead without them (R5): they are written by a later one, or computed anew from the data after a restart.
 //
 // Thread: the loop's. Owner: BlockIndex.
 
@@ -33,15 +34,21 @@ class SumSlots {
 
   void place(BlockId block, uint64_t slot,
              SumsEntry& entry);  // changed ones, which the entry names from now on
-  Task<Errno> writePlaced();     // durably. NO_SPACE: call again. IO
+  Task<Errno> writePlaced();     // durably, as far as there is room. IO
+  bool hasDeferred() const { return !deferred_.empty(); }  // for lack of room
+  void release(uint64_t slot) { deferred_.erase(slot); }   // no entry names it any more
 
  private:
+  static constexpr size_t kDeferredMax = 4096;  // the others are computed anew when they are needed
+
+  Task<Errno> write(uint64_t slot, std::string bytes);
+
   Clock& clock_;
   Segments& segments_;
   WriteBack& writeBack_;
   Ballast& ballast_;
   std::map<BlockId, BlockSums> changed_;
-  std::map<uint64_t, std::string> placed_;  // by slot
+  std::map<uint64_t, std::string> placed_, deferred_;  // by slot
   SumsCache cache_;
 };
 

@@ -126,6 +126,7 @@ Task<Errno> Tidier::rewrite(BlockId block) {
   UnitAllocator::Claim claim(parts_.allocator, block);
   intent.record.layout = parts_.allocator.assign(claim, intent.record, placed);
   auto err = co_await units.write(parts_.segments, intent.record.layout);
+  if (err == Errno::CORRUPT) co_return err;  // an unusable file, which the next scrub avoids
   // First, so that a crash has nothing to undo.
   if (err == Errno::OK) err = co_await parts_.segments.sync();
   if (err != Errno::OK) co_return parts_.health.check(err, "rewriting a block");

@@ -54,6 +54,7 @@ Layout UnitAllocator::assign(Claim& claim, const BlockRecord& record, const Unit
   for (auto slot : record.layout.fullestFirst()) {
     if (left.none()) break;
     if (!record.shared && bytesIn(slot) < record.length) continue;  // the block is leaving it
+    if (segments_.isUnusable(slot)) continue;
     auto taken = record.layout.unitsOf(slot) | held(slot) | ~placesIn(slot);
     if (record.shared) taken |= index_.shared().referenced(slot);
     for (auto run : runsOf(left)) {  // whole, so that one read finds it again
@@ -76,6 +77,9 @@ void UnitAllocator::ensureSlot(Claim& claim, BlockRecord& record) {
 
 UnitSet UnitAllocator::exclusive(const BlockRecord& record) {
   auto own = record.layout.units();
+  for (auto& [slot, units] : record.layout.slots) {
+    if (segments_.isUnusable(slot)) own &= ~units;
+  }
   if (!record.shared) return own;
   for (auto& [slot, units] : record.layout.slots) own &= ~(units & held(slot));
   return own & ~sharedPart(index_, record).units();
@@ -87,7 +91,7 @@ Layout UnitAllocator::reusable(const BlockRecord& record) {
   auto holes = ~record.layout.units();
   for (auto& [slot, units] : record.layout.slots) {
     auto found = recentlyDropped(slot) & holes;
-    if (found.none() || bytesIn(slot) < record.length) continue;
+    if (found.none() || bytesIn(slot) < record.length || segments_.isUnusable(slot)) continue;
     places.slots[slot] = found;
     holes &= ~found;
   }
@@ -178,9 +182,9 @@ Task<Errno> UnitAllocator::punch(uint64_t slot, UnitSet units) {
   });
   auto runs = runsOf(units);
   for (auto run : runs) {
-    auto err = co_await segments_.punch(slot, run.span());
-    if (err == Errno::NOT_SUP || err == Errno::NO_SPACE) break;  // the space stays with the slot
-    if (err != Errno::OK) co_return err;
+    auto space = co_await segments_.punch(slot, run.span());
+    if (!space.ok()) co_return space.err();
+    if (*space == Segments::Space::KEPT) break;  // it stays with the slot
   }
   co_return Errno::OK;
 }

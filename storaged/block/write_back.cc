@@ -52,7 +52,8 @@ Task<Errno> WriteBack::writeSome() {
     }
     auto err =
         co_await segments_.write(first.first, first.second * kUnitBytes, buffer.slice(0, bytes));
-    if (err != Errno::OK) co_return err;
+    // These units share the fate of the others in an unusable file: they fail their sums.
+    if (err != Errno::OK && err != Errno::CORRUPT) co_return err;
   }
   auto err = co_await segments_.sync();
   if (err != Errno::OK) co_return err;

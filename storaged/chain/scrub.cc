@@ -12,6 +12,8 @@ namespace {
 constexpr const char* kScrubFile = "scrub";
 constexpr size_t kScrubFileBytes = 200;
 constexpr uint64_t kSaveMs = 60'000;
+constexpr uint64_t kRestWhileFullMs = 3'600'000;
+constexpr uint64_t kRestCheckMs = 2'000;
 constexpr uint64_t kBurstBlocksMax = 64;
 constexpr uint64_t kIndexStepsPerBurst = 4;  // most leaves have more than 16 records
 constexpr uint64_t kBurstsPerRoundMin = 256;
@@ -37,6 +39,7 @@ void Scrub::hurry() {
   order_.seek({});
   index_ = IndexPass::DUE;
   hurried_ = true;
+  bad_.scrubBegins();
   asked_.wake();
 }
 
@@ -68,7 +71,8 @@ Task<void> Scrub::run() {
       order_.seek({});
       index_ = IndexPass::DUE;
       store_.endScrub();
-      hurried_ = false;
+      if (std::exchange(hurried_, false)) bad_.scrubEnds();
+      restsUntilMs_ = env_.clock.bootMs() + kRestWhileFullMs;
     }
     if (ends || env_.clock.bootMs() >= savedMs_ + kSaveMs) co_await save();
   }
@@ -79,7 +83,7 @@ Task<void> Scrub::followFinds() {
     auto damages = store_.condition().damages;
     if (damages == damagesSeen_) co_await bad_.nextFound().exclusiveJoin(store_.nextDamage());
     damagesSeen_ = store_.condition().damages;
-    if (!hurried_) hurry();
+    if (!hurried_ && !bad_.isFull()) hurry();
   }
 }
 
@@ -95,6 +99,7 @@ Task<void> Scrub::checkIndex(uint64_t stepsMax) {
 Task<void> Scrub::check(BlockId block) {
   ++progress_.read;
   ++read_;
+  co_await bad_.awaitFewerRepairs();
   auto lock = co_await locks_.shared(block);
   auto skipped = co_await checkedWithOthers(block);
   auto err = co_await store_.verify(block, skipped);
@@ -110,7 +115,7 @@ Task<void> Scrub::check(BlockId block) {
 Task<UnitSet> Scrub::checkedWithOthers(BlockId block) {
   // Only a large block comes after all lower ids. A full list may lack bad ones.
   UnitSet units;
-  if (isSmallBlock(store_, block) || bad_.all().size() >= kBadBlocksMax) co_return units;
+  if (isSmallBlock(store_, block) || bad_.isFull()) co_return units;
   auto sharing = co_await store_.sharing(block);
   for (auto& shared : sharing) {
     if (shared.other < block && !bad_.all().contains(shared.other)) units |= shared.units;
@@ -129,14 +134,22 @@ uint64_t Scrub::aheadMs() {
   return dueMs - kj::min(dueMs, passedMs);
 }
 
+bool Scrub::isRequired() {
+  // Lost blocks may keep the list full, and a round then only repeats the repairs of those that it lacks.
+  return bad_.isUnverified() && (bad_.hasRoomForScrub() || env_.clock.bootMs() >= restsUntilMs_);
+}
+
 Task<void> Scrub::pause() {
-  while (!hurried_ && periodSec_ == 0) co_await asked_.next();
-  while (!hurried_ && aheadMs() > 0) {
-    // Looked at again meanwhile: many new blocks may have come.
-    auto due =
-        env_.clock.timer().afterDelay(kj::min(aheadMs(), periodSec_ * 10) * kj::MILLISECONDS);
-    co_await due.exclusiveJoin(asked_.next());
+  while (!hurried_ && !isRequired() && (periodSec_ == 0 || aheadMs() > 0)) {
+    auto woken = asked_.next().exclusiveJoin(bad_.nextFound());
+    // Looked at again meanwhile: many new blocks may have come, or the list may have room.
+    auto waitMs = periodSec_ == 0 ? UINT64_MAX : kj::min(aheadMs(), periodSec_ * 10);
+    if (bad_.isUnverified()) waitMs = kj::min(waitMs, kRestCheckMs);
+    if (waitMs != UINT64_MAX)
+      woken = woken.exclusiveJoin(env_.clock.timer().afterDelay(waitMs * kj::MILLISECONDS));
+    co_await kj::mv(woken);
   }
+  if (!hurried_ && isRequired()) hurry();
   co_await pace_.turn();
 }
 
@@ -165,6 +178,7 @@ Task<void> Scrub::load() {
 
 Task<void> Scrub::save() {
   savedMs_ = env_.clock.bootMs();
+  co_await bad_.save();  // first: a restart does not go back to what was found
   char text[kScrubFileBytes];
   auto at = order_.cursor();
   snprintf(text, sizeof text,

@@ -2,7 +2,8 @@
 // Reads every block of this store again within a period, so that a copy that has gone bad is found while another one is good.
 //
 // It goes through the blocks in ScrubOrder, at an even pace, and lets clients go first (repair_pace). What it finds is
-// bad_blocks' matter; bad copies seldom come alone, so the first one makes it hurry. The index is verified in between. A round ends with the metadata backups.
+// bad_blocks' matter; bad copies seldom come alone, so the first one makes it hurry. It also hurries, whatever its period, while the
+// store is unverified (H13). The index is verified in between. A round ends with the metadata backups.
 // Where it stands is in the file `scrub`, text: when the round began (seconds), the last large block, how many were read,
 // when the last whole round ended; after "end,", position and id of the last small block, and the bounds of its window.
 // A crash may tear it: then the round begins anew.
@@ -40,6 +41,7 @@ class Scrub final {
   Task<void> run();
   Task<void> followFinds();
   uint64_t aheadMs();  // of the time at which the next block is due
+  bool isRequired();   // a hurried round, because the store is unverified
   Task<void> pause();
   Task<void> check(BlockId block);
   Task<void> checkIndex(uint64_t stepsMax);
@@ -59,6 +61,7 @@ class Scrub final {
   Progress progress_;
   ScrubOrder order_{env_.clock, store_};
   uint64_t savedMs_ = 0;
+  uint64_t restsUntilMs_ = 0;  // while the list of bad blocks has no room for more
   uint64_t read_ = 0;
   enum class IndexPass { DUE, BEGUN, DONE };
   IndexPass index_ = IndexPass::DUE;

@@ -103,9 +103,11 @@ Task<WriteAnswer> HeadWriter::writeOnce(RequestContext sender, kj::Own<Payload> 
   if (isShort) refusal = co_await repair_.salvageLongest(block);
   // Older clients do not always tell a new block from a missing one.
   bool mayBeCold = length != 0 || isShort || (payload->clearFrom != 0 && !payload->hasBase());
-  if (refusal == Errno::OK && mayBeCold) refusal = checkReplicated(block);
-  if (refusal == Errno::OK && !payload->isPlain()) refusal = checkExtended(*payload);
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
+  auto replicated = mayBeCold ? checkReplicated(block) : WriteAnswer();
+  if (!replicated.ok()) co_return replicated;
+  if (!payload->isPlain() && !canApplyExtended(*payload))
+    co_return WriteAnswer::needs(WriteDetour::PLAIN_WRITES);
   co_return co_await writeLocked(sender, kj::mv(payload));
 }
 
@@ -130,11 +132,15 @@ Task<WriteAnswer> HeadWriter::writeLocked(RequestContext sender, kj::Own<Payload
   // An older successor would need space for the whole block, which nobody has reserved.
   if (!payload->isPlain() && !parts_.keeper.isFormatFinal() &&
       !reservations_.hasHeadroom(block.chain(), sender.epoch))
-    co_return WriteAnswer{Errno::NOT_SUP, 0};
+    co_return WriteAnswer::needs(WriteDetour::PLAIN_WRITES);
 
   WritePipeline::Update update(pipeline_, kj::addRef(*payload), next, before.at.epoch);
   if (write.lostEnd == 0) update.forwardEarly();
   auto err = co_await update.apply(write, kj::mv(*reservation));
+  if (err == Errno::CORRUPT && !payload->isPlain()) {
+    parts_.bad.found(payload->hasBase() ? payload->base : block);
+    co_return WriteAnswer::needs(WriteDetour::PLAIN_WRITES);
+  }
   if (err == Errno::CORRUPT) err = co_await repairAndApply(write, *payload);
   if (err != Errno::OK) co_return WriteAnswer{err, 0};
   if (write.lostEnd != 0) parts_.bad.holdsLostUnits(block);
@@ -143,31 +149,22 @@ Task<WriteAnswer> HeadWriter::writeLocked(RequestContext sender, kj::Own<Payload
   co_return WriteAnswer{Errno::OK, next.version, synced};
 }
 
-Errno HeadWriter::checkReplicated(BlockId block) {
-  if (awaitsManifest(parts_.keeper, parts_.store, block)) return Errno::AGAIN;
-  return isCold(block, parts_.store.find(block).orDefault(StoredBlock())) ? Errno::RO_FS
-                                                                          : Errno::OK;
+WriteAnswer HeadWriter::checkReplicated(BlockId block) {
+  if (awaitsManifest(parts_.keeper, parts_.store, block)) return {Errno::AGAIN};
+  bool cold = isCold(block, parts_.store.find(block).orDefault(StoredBlock()));
+  return cold ? WriteAnswer::needs(WriteDetour::RESTORE_REPLICAS) : WriteAnswer();
 }
 
-Errno HeadWriter::checkExtended(const Payload& payload) {
-  if (payload.needsFinalFormat() && !parts_.keeper.isFormatFinal()) return Errno::NOT_SUP;
-  bool isPossible = false;
-  KJ_IF_MAYBE(stored, parts_.store.find(payload.block)) {
-    isPossible = !payload.hasBase() && stored->length >= payload.validEnd;
-  } else if (payload.hasBase()) {
-    isPossible = checkReplicated(payload.base) == Errno::OK &&
-                 parts_.bad.intactVersion(payload.base, payload.clearFrom) != nullptr;
-  } else {
-    isPossible = payload.validEnd == 0 && payload.end() != 0;
-  }
-  return isPossible ? Errno::OK : Errno::NOT_SUP;
+bool HeadWriter::canApplyExtended(const Payload& payload) {
+  if (payload.needsFinalFormat() && !parts_.keeper.isFormatFinal()) return false;
+  KJ_IF_MAYBE(stored, parts_.store.find(payload.block))
+    return !payload.hasBase() && stored->length >= payload.validEnd;
+  if (!payload.hasBase()) return payload.validEnd == 0 && payload.end() != 0;
+  return checkReplicated(payload.base).ok() &&
+         parts_.bad.intactVersion(payload.base, payload.clearFrom) != nullptr;
 }
 
 Task<Errno> HeadWriter::repairAndApply(BlockWrite& write, const Payload& payload) {
-  if (!payload.isPlain()) {
-    parts_.bad.found(payload.hasBase() ? payload.base : payload.block);
-    co_return Errno::NOT_SUP;
-  }
   auto validEnd = payload.validEnd;
   auto repaired = co_await parts_.bad.repairLocked(write.block);
   if (repaired.err != Errno::OK) co_return Errno::CORRUPT;
@@ -185,23 +182,24 @@ Task<Errno> HeadWriter::repairAndApply(BlockWrite& write, const Payload& payload
   co_return err == Errno::CORRUPT&& repaired.left.any() ? Errno::NO_BLOCK : err;
 }
 
-Task<Errno> HeadWriter::trim(RequestContext sender, BlockId block, BlockVersion expected,
-                             uint32_t length) {
+Task<WriteAnswer> HeadWriter::trim(RequestContext sender, BlockId block, BlockVersion expected,
+                                   uint32_t length) {
   // An ordinary update that rewrites the last unit with its own bytes and clears the rest, so
   // members of any version replicate it, and a crash cannot tear it. It keeps the block's epoch and
   // request, which go on describing the last write by a client (C6, H7).
-  if (length == 0 || length % kUnitBytes != 0) co_return Errno::INVAL;
+  if (length == 0 || length % kUnitBytes != 0) co_return WriteAnswer{Errno::INVAL};
   auto lock = co_await parts_.locks.exclusive(block);
   auto err = parts_.keeper.admitsHead(sender, block.chain());
-  if (err != Errno::OK) co_return err;
+  if (err != Errno::OK) co_return WriteAnswer{err};
   auto stored = parts_.store.find(block).orDefault(StoredBlock());
-  if (!stored.committed || stored.at != expected) co_return Errno::STALE;
-  if (stored.length <= length) co_return Errno::OK;
-  if (err = checkReplicated(block); err != Errno::OK) co_return err;
+  if (!stored.committed || stored.at != expected) co_return WriteAnswer{Errno::STALE};
+  if (stored.length <= length) co_return WriteAnswer{Errno::OK};
+  auto replicated = checkReplicated(block);
+  if (!replicated.ok()) co_return replicated;
 
   auto last = co_await parts_.store.read(block, length - kUnitBytes, kUnitBytes);
   if (last.err() == Errno::CORRUPT) parts_.bad.found(block);
-  if (!last.ok()) co_return last.err();
+  if (!last.ok()) co_return WriteAnswer{last.err()};
   auto payload =
       kj::refcounted<Payload>(BlockUpdate{block, {{length - kUnitBytes, kUnitBytes}}, length});
   payload->data = last->data;
@@ -210,13 +208,13 @@ Task<Errno> HeadWriter::trim(RequestContext sender, BlockId block, BlockVersion 
   payload->kept = kj::heap(kj::mv(last->data));
   auto reservation = co_await reservations_.reserve(sender.epoch, *payload);
   err = reservation.ok() ? parts_.keeper.admitsHead(sender, block.chain()) : reservation.err();
-  if (err != Errno::OK) co_return err;
+  if (err != Errno::OK) co_return WriteAnswer{err};
 
   BlockVersion next{expected.epoch, expected.version + 1};
   WritePipeline::Update update(pipeline_, kj::addRef(*payload), next, expected.epoch);
   err = co_await update.apply(payload->writeAt(next), kj::mv(*reservation));
   if (err == Errno::OK) co_await update.commit();
-  co_return err;
+  co_return WriteAnswer{err};
 }
 
 }  // namespace dfs

@@ -23,19 +23,19 @@ class HeadWriter final {
   // REQUIRES: sums compared, fields within bounds, room in memory. Refusals: WRONG_EPOCH,
   // NOT_LIVE, WRONG_CLUSTER, NO_SPACE: nothing is done; STALE: below the window; CORRUPT: its old
   // bytes cannot be repaired yet; NO_BLOCK: lost and good bytes would have to share a unit (B5).
-  // NOT_SUP: it is not plain and nothing is done; see StorageDaemon.update.
-  // RO_FS: the block is cold, and needs its replicas first (Z6). AGAIN: it may be (Z9).
+  // AGAIN: the block may be cold (Z9). The answer may also name a WriteDetour.
   // DISCONNECTED is thrown if the outcome is unknown: repeat it.
-  Task<Errno> trim(RequestContext sender, BlockId block, BlockVersion expected, uint32_t length);
-  // Cuts off an unreferenced tail (R7), as NodeControl.trim; RO_FS and exceptions as in write().
+  Task<WriteAnswer> trim(RequestContext sender, BlockId block, BlockVersion expected,
+                         uint32_t length);
+  // Cuts off an unreferenced tail (R7), as NodeControl.trim; RESTORE_REPLICAS and exceptions as in write().
 
  private:
   Task<void> recordOutcome(RequestId request, kj::Promise<WriteAnswer> answer);
   Task<WriteAnswer> answerRetry(RequestContext sender, RequestId request, BlockId block);
   Task<WriteAnswer> writeOnce(RequestContext sender, kj::Own<Payload> payload);
   Task<WriteAnswer> writeLocked(RequestContext sender, kj::Own<Payload> payload);
-  Errno checkReplicated(BlockId block);         // RO_FS, AGAIN
-  Errno checkExtended(const Payload& payload);  // one that is not plain. NOT_SUP
+  WriteAnswer checkReplicated(BlockId block);     // RESTORE_REPLICAS, AGAIN
+  bool canApplyExtended(const Payload& payload);  // one that is not plain
   Task<Errno> repairAndApply(BlockWrite& write, const Payload& payload);
   // The references live in writeLocked().
 

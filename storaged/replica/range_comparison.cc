@@ -10,6 +10,7 @@ struct RangeComparison {
   AskRangeDigests askOther;
   std::vector<IdRange> ranges = {};
   bool extendsLast = false;  // no equal blocks lie after the last range
+  bool lacksDigests = false;  // on either side
 
   void add(BlockId first, uint8_t bits) {
     BlockId last(first.value | ((uint64_t{1} << bits) - 1));
@@ -19,10 +20,13 @@ struct RangeComparison {
   }
 
   Task<Errno> compare(BlockId first, size_t level) {
-    auto ours = co_await store.rangeDigests(first, kRangeBits[level]);
-    if (!ours.ok()) co_return ours.err();
-    auto theirs = co_await askOther(first, kRangeBits[level]);
-    if (!theirs.ok()) co_return theirs.err();
+    auto here = co_await store.rangeDigests(first, kRangeBits[level]);
+    lacksDigests = here.ok() && !*here;
+    if (!here.ok() || lacksDigests) co_return here.err();
+    auto there = co_await askOther(first, kRangeBits[level]);
+    lacksDigests = there.ok() && !*there;
+    if (!there.ok() || lacksDigests) co_return there.err();
+    const KnownDigests &ours = *here, &theirs = *there;
     auto bits = kRangeBits[level + 1];
     std::set<BlockId> parts;
     for (const auto* side : {&*ours, &*theirs}) {
@@ -37,7 +41,7 @@ struct RangeComparison {
         extendsLast = false;
       } else if (bothHaveIt && bits != kRangeBits.back()) {
         auto err = co_await compare(part, level + 1);
-        if (err != Errno::OK) co_return err;
+        if (err != Errno::OK || lacksDigests) co_return err;
       } else {
         add(part, bits);
       }
@@ -52,7 +56,7 @@ Task<Outcome<std::vector<IdRange>>> differingRanges(BlockStore& store, ChainId c
                                                     AskRangeDigests askOther) {
   RangeComparison comparison{store, kj::mv(askOther)};
   auto err = co_await comparison.compare(BlockId(chain, 0), 0);
-  if (err == Errno::NOT_SUP) co_return std::vector(1, idsOf(chain));
+  if (comparison.lacksDigests) co_return std::vector(1, idsOf(chain));
   if (err != Errno::OK) co_return err;
   co_return kj::mv(comparison.ranges);
 }

@@ -11,10 +11,10 @@
 namespace dfs {
 
 using AskRangeDigests =
-    kj::Function<kj::Promise<Outcome<RangeDigests>>(BlockId first, uint8_t bits)>;
+    kj::Function<kj::Promise<Outcome<KnownDigests>>(BlockId first, uint8_t bits)>;
 
 Task<Outcome<std::vector<IdRange>>> differingRanges(BlockStore& store, ChainId chain,
                                                     AskRangeDigests askOther);
-// Ascending. The whole chain if either member says NOT_SUP; its other errors are returned.
+// Ascending. The whole chain if either member has no digests; its errors are returned.
 
 }  // namespace dfs

@@ -257,16 +257,16 @@ Task<Outcome<BlockPage>> ReplicaClient::sendList(NodeId by, BlockId above) {
 Task<Outcome<std::vector<IdRange>>> ReplicaClient::differences(NodeId other, ChainId chain,
                                                                uint64_t epoch) {
   return differingRanges(store_, chain, [this, other, epoch](BlockId first, uint8_t bits) {
-    kj::Promise<Outcome<RangeDigests>> asked = askRangeDigests(other, epoch, first, bits);
-    auto orUnknown = asked.catch_([](kj::Exception&& e) -> Outcome<RangeDigests> {
+    kj::Promise<Outcome<KnownDigests>> asked = askRangeDigests(other, epoch, first, bits);
+    auto orUnknown = asked.catch_([](kj::Exception&& e) -> Outcome<KnownDigests> {
       if (mayRetry(e)) kj::throwFatalException(kj::mv(e));
-      return Errno::NOT_SUP;  // an older daemon does not know the call, or denies it
+      return KnownDigests();  // an older daemon does not know the call, or denies it
     });
-    return bounded(other, kFetchTryMs, kj::mv(orUnknown), Outcome<RangeDigests>(Errno::AGAIN));
+    return bounded(other, kFetchTryMs, kj::mv(orUnknown), Outcome<KnownDigests>(Errno::AGAIN));
   });
 }
 
-Task<Outcome<RangeDigests>> ReplicaClient::askRangeDigests(NodeId other, uint64_t epoch,
+Task<Outcome<KnownDigests>> ReplicaClient::askRangeDigests(NodeId other, uint64_t epoch,
                                                            BlockId first, uint8_t bits) {
   auto replica = co_await peers_.replica(other);
   auto req = replica.summaryRequest();
@@ -274,10 +274,11 @@ Task<Outcome<RangeDigests>> ReplicaClient::askRangeDigests(NodeId other, uint64_
   req.setFirst(first.value);
   req.setBits(bits);
   auto answer = co_await req.send();
+  if (answer.getErr() == Errno::NOT_SUP) co_return KnownDigests();
   if (answer.getErr() != Errno::OK) co_return answer.getErr();
   RangeDigests parts;
   for (auto part : answer.getParts()) parts[BlockId(part.getFirst())] = part.getDigest();
-  co_return kj::mv(parts);
+  co_return KnownDigests(kj::mv(parts));
 }
 
 Task<Outcome<BlockPage>> ReplicaClient::inventory(NodeId of, uint64_t epoch, ChainId chain,

@@ -83,7 +83,7 @@ class ReplicaClient {
   Task<ReplicaReply> sendReserve(NodeId to, uint64_t epoch, BlockUpdate shape);
   Task<FetchedPiece> sendFetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                                Fetch how);
-  Task<Outcome<RangeDigests>> askRangeDigests(NodeId other, uint64_t epoch, BlockId first,
+  Task<Outcome<KnownDigests>> askRangeDigests(NodeId other, uint64_t epoch, BlockId first,
                                               uint8_t bits);
   Task<Outcome<BlockPage>> sendList(NodeId by, BlockId above);
   template <typename T>

@@ -20,10 +20,23 @@
 
 namespace dfs {
 
+enum class WriteDetour {
+  // What has to happen for an update that the head cannot apply as it is.
+  NONE,
+  RESTORE_REPLICAS,  // the block is cold (Z6)
+  PLAIN_WRITES,      // the client must do the same with plain writes; see StorageDaemon.update
+};
+
 struct WriteAnswer {
+  static WriteAnswer needs(WriteDetour detour) {
+    return {schema::Errno::REFUSED, 0, false, detour};
+  }
+  bool ok() const { return err == schema::Errno::OK; }
+
   schema::Errno err = schema::Errno::OK;
   uint64_t version = 0;
   bool synced = false;
+  WriteDetour detour = WriteDetour::NONE;  // with one, nothing is done
 };
 
 class RequestWindows {

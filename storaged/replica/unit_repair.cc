@@ -29,8 +29,10 @@ Task<FetchedPiece> UnitRepair::pieceOf(NodeId node, BlockId block, uint32_t offs
                                        uint32_t bytes) {
   if (node != keeper_.self())
     co_return co_await client_.fetch(node, block, offset, bytes, Fetch::SALVAGE);
-  auto read = co_await salvage(store_, block, offset, bytes);
   FetchedPiece piece;
+  piece.state = store_.find(block).orDefault(StoredBlock());
+  if (isCold(block, piece.state)) co_return kj::mv(piece);  // as another member answers
+  auto read = co_await salvage(store_, block, offset, bytes);
   piece.err = read.err();
   if (!read.ok()) co_return kj::mv(piece);
   piece.state = store_.find(block).orDefault(StoredBlock());
@@ -71,7 +73,7 @@ Task<Errno> UnitRepair::completeFrom(Image& image, NodeId node) {
     auto offset = first * kUnitBytes;
     auto bytes = std::min(end * kUnitBytes, image.state.length) - offset;
     auto piece = co_await pieceOf(node, image.block, offset, bytes);
-    if (piece.err == Errno::NO_BLOCK || piece.err == Errno::NOT_SUP) break;  // or it is cold here
+    if (piece.err == Errno::NO_BLOCK || isCold(image.block, piece.state)) break;
     if (piece.err == Errno::CORRUPT) continue;  // an older daemon shows nothing of a bad replica
     if (piece.err != Errno::OK) co_return Errno::AGAIN;
     bool same =

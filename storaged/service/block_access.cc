@@ -84,7 +84,7 @@ Task<WriteAnswer> writeAdmitted(AccessParts* parts, RequestContext sender,
   ++parts->counts.updatesSeen;
   for (;;) {
     auto answer = co_await parts->replication.head.write(sender, kj::addRef(*payload));
-    if (answer.err != Errno::RO_FS) co_return answer;
+    if (answer.detour != WriteDetour::RESTORE_REPLICAS) co_return answer;
     // To the head, the next try is like a late copy of the request (C6).
     auto at = parts->store.find(block).orDefault(StoredBlock()).at;
     refusal = co_await parts->cold.converter.restore(block, at, kBlockBytes,
@@ -104,7 +104,7 @@ bool mayTell(AccessParts& parts, schema::Write::Reader write, WriteAnswer answer
 
 void answerWrite(AccessParts& parts, schema::Write::Reader write, WriteAnswer answer,
                  schema::Written::Builder results) {
-  results.setErr(answer.err);
+  results.setErr(answer.detour == WriteDetour::PLAIN_WRITES ? Errno::NOT_SUP : answer.err);
   if (answer.err != Errno::OK) {
     ++parts.counts.refused;
     return;
@@ -175,17 +175,17 @@ Task<void> writeAll(AccessParts* parts, Context context, UpdateFields fields) {
   }
 }
 
-kj::Promise<Outcome<BlockPiece>> readPiece(AccessParts* parts,
-                                           schema::StorageDaemon::ReadParams::Reader p) {
+kj::Promise<Outcome<BlockContents>> readHere(AccessParts* parts,
+                                             schema::StorageDaemon::ReadParams::Reader p) {
   BlockId block(p.getBlock());
-  if (!p.getMap()) return parts->store.read(block, p.getOffset(), p.getBytes());
+  if (!p.getMap()) return parts->store.readAny(block, p.getOffset(), p.getBytes());
   auto bits = parts->store.filled(block);
-  if (!bits.ok()) return Outcome<BlockPiece>(bits.err());
+  if (!bits.ok()) return Outcome<BlockContents>(bits.err());
   // Missing bytes are no hole: a program that skips holes must get their error.
   auto length = parts->store.find(block).orDefault(StoredBlock()).length;
   auto unit = length < p.getValidEnd() ? length / kUnitBytes : unitsTouched(0, length);
   for (; unit < kUnitsPerBlock; ++unit) (*bits)[unit / 8] |= 1 << unit % 8;
-  return Outcome<BlockPiece>(BlockPiece{kj::mv(*bits), nullptr});
+  return Outcome<BlockContents>(BlockContents(BlockPiece{kj::mv(*bits), nullptr}));
 }
 
 void tellLostUnits(const BadBlocks::Bad* bad, schema::StorageDaemon::ReadResults::Builder results) {
@@ -237,13 +237,16 @@ Task<void> readOne(AccessParts* parts, ReadContext context) {
   // What one session has seen of another's work is on disk.
   if (foreign) refusal = co_await parts->store.sync();
   if (awaitsManifest(parts->keeper, parts->store, block)) refusal = Errno::AGAIN;
-  Outcome<BlockPiece> piece = BlockPiece();
+  Outcome<BlockContents> contents = BlockContents();
   if (refusal == Errno::OK) {
-    piece = co_await readPiece(parts, params);
-    refusal = piece.err();
+    contents = co_await readHere(parts, params);
+    refusal = contents.err();
   }
   if (refusal == Errno::CORRUPT) foundCorrupt(*parts, block);
-  if (refusal == Errno::NOT_SUP) {
+  Outcome<BlockPiece> piece = BlockPiece();
+  if (refusal == Errno::OK && std::holds_alternative<BlockPiece>(*contents)) {
+    piece = std::get<BlockPiece>(kj::mv(*contents));
+  } else if (refusal == Errno::OK) {
     BlockSpan span{params.getOffset(), params.getBytes()};
     piece = co_await readCold(parts, block, span, kj::mv(lock));
     refusal = piece.err();
@@ -275,13 +278,14 @@ Task<Outcome<BlockPiece>> readSmallOne(AccessParts* parts, RequestContext sender
   if (refusal != Errno::OK) co_return refusal;
   if (parts->locks.updated(block) || parts->store.unsynced(block)) co_return Errno::AGAIN;
   auto lock = co_await parts->locks.forRead(block);
-  auto piece = co_await parts->store.read(block, 0, wanted.getBytes());
-  if (piece.err() == Errno::CORRUPT) foundCorrupt(*parts, block);
-  if (piece.err() == Errno::NOT_SUP || awaitsManifest(parts->keeper, parts->store, block))
-    co_return Errno::AGAIN;
+  auto contents = co_await parts->store.readAny(block, 0, wanted.getBytes());
+  if (contents.err() == Errno::CORRUPT) foundCorrupt(*parts, block);
+  bool cold = contents.ok() && std::holds_alternative<ColdBlock>(*contents);
+  if (cold || awaitsManifest(parts->keeper, parts->store, block)) co_return Errno::AGAIN;
   refusal = parts->keeper.admits(sender, block.chain());
+  if (refusal == Errno::OK) refusal = contents.err();
   if (refusal != Errno::OK) co_return refusal;
-  co_return kj::mv(piece);
+  co_return std::get<BlockPiece>(kj::mv(*contents));
 }
 
 Task<void> readSmallAll(AccessParts* parts, ReadSmallContext context) {

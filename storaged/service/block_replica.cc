@@ -144,13 +144,14 @@ Task<void> summarize(AccessParts* parts,
     co_await parts->strays.quiet();
     if (err == Errno::OK) err = parts->keeper.admitsReplica(sender, first.chain());
   }
-  Outcome<RangeDigests> digests = RangeDigests();
+  Outcome<KnownDigests> digests = KnownDigests(RangeDigests());
   if (err == Errno::OK) digests = co_await parts->store.rangeDigests(first, params.getBits());
   context.getResults().setErr(digests.ok() ? err : digests.err());
   if (!digests.ok()) co_return;
-  auto list = context.getResults().initParts(static_cast<uint32_t>(digests->size()));
+  if (!*digests) co_return context.getResults().setErr(Errno::NOT_SUP);
+  auto list = context.getResults().initParts(static_cast<uint32_t>(digests->value().size()));
   uint32_t i = 0;
-  for (auto [part, digest] : *digests) {
+  for (auto [part, digest] : digests->value()) {
     list[i].setFirst(part.value);
     list[i++].setDigest(digest);
   }
@@ -206,7 +207,7 @@ Task<void> salvageOne(AccessParts* parts, FetchContext context) {
   results.setSums(piece->sums.asPtr());
   results.setExpected(kj::arrayPtr(expected.data(), expected.size()));
   // Only once, or two members would keep each other repairing.
-  bool news = parts->bad.all().count(block) == 0 && parts->bad.all().size() < kBadBlocksMax;
+  bool news = parts->bad.all().count(block) == 0 && !parts->bad.isFull();
   if (news && !stored.doubtful && lostIn(params.getOffset(), piece->sums).any())
     parts->bad.found(block);
 }

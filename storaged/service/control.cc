@@ -92,9 +92,9 @@ Task<void> tellSharers(AccessParts* parts, SharersCall context) {
 
 Task<Errno> trimAny(AccessParts* parts, uint64_t epoch, BlockId block, BlockVersion expected,
                     uint32_t length) {
-  auto err = co_await parts->replication.head.trim(parts->keeper.ownContext(epoch), block, expected,
-                                                   length);
-  if (err != Errno::RO_FS) co_return err;
+  auto answer = co_await parts->replication.head.trim(parts->keeper.ownContext(epoch), block,
+                                                      expected, length);
+  if (answer.detour != WriteDetour::RESTORE_REPLICAS) co_return answer.err;
   co_return co_await parts->cold.converter.trim(block, expected, length);
 }
 

@@ -26,6 +26,30 @@ kj::Promise<bool> unlessFails(kj::Promise<bool> p, kj::Function<void(kj::Excepti
   });
 }
 
+void listBadBlocks(const BadBlocks& bad, schema::Registration::BeatParams::Builder beat) {
+  auto list = beat.initBad(std::min<size_t>(bad.all().size() - bad.fragments(),
+                                            schema::Registration::LISTED_BAD_BLOCKS_MAX));
+  auto next = bad.all().begin();  // fragments come last
+  for (auto entry : list) {
+    entry.setBlock(next->first.value);
+    entry.setLost(next->second.lost);
+    ++next;
+  }
+}
+
+void describeDamage(const BadBlocks& bad, schema::Damage::Builder damage) {
+  damage.setUnverified(bad.isUnverified());
+  const auto& all = bad.countsByChain();
+  auto list = damage.initChains(std::distance(all.begin(), all.upper_bound(kLastBlock.chain())));
+  auto next = all.begin();
+  for (auto entry : list) {
+    entry.setChain(static_cast<uint32_t>(next->first.value));
+    entry.setRepairable(next->second.repairable);
+    entry.setLost(next->second.lost);
+    ++next;
+  }
+}
+
 }  // namespace
 
 Heartbeat::Heartbeat(Env& env, Announcement announcement, ViewKeeper& keeper, BlockStore& store,
@@ -191,6 +215,7 @@ Task<bool> Heartbeat::registerAnew() {
   fill(req.initSpace());
   req.setSince(store_.since());
   req.setControl(control_);
+  describeDamage(bad_, req.initDamage());
   auto& saw = announcement_.start.saw;
   req.setDiskSaw(kj::arrayPtr(saw.data(), saw.size()));
   req.setUntouched(announcement_.start.wasClean && keeper_.untouched() &&
@@ -337,13 +362,8 @@ Task<bool> Heartbeat::beat() {
   if (sentMs >= reportAtMs_) fill(req.initReport());
   auto badNow = bad_.changes();
   if (badNow != badTold_) {
-    auto list = req.initBad(bad_.all().size() - bad_.fragments());
-    uint32_t i = 0;
-    for (auto& [block, bad] : bad_.all()) {
-      if (isFragmentKey(block)) break;
-      list[i].setBlock(block.value);
-      list[i++].setLost(bad.lost);
-    }
+    listBadBlocks(bad_, req);
+    describeDamage(bad_, req.initDamage());
   }
   auto answer = co_await req.send();
   if (answer.getErr() != Errno::OK) co_return false;

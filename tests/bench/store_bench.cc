@@ -262,10 +262,10 @@ class StoreBench {
     while (changed.size() < 10) changed.insert(idOf(env_.random.below(blocks_)));
     auto askOther = [&](BlockId first, uint8_t bits) {
       return store_->rangeDigests(first, bits)
-          .then([&changed, first, bits](Outcome<RangeDigests> parts) {
+          .then([&changed, first, bits](Outcome<KnownDigests> parts) {
             for (auto block : changed) {
               if (block::rangeOf(block, bits) == first)
-                ++std::prev(parts->upper_bound(block))->second;
+                ++std::prev(parts->value().upper_bound(block))->second;
             }
             return parts;
           });

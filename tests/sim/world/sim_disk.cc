@@ -350,6 +350,7 @@ class SimDirectory final : public Disk {
     if (size_t(disk_.openFiles_.use_count()) > disk_.openFilesMax_.second)
       return Outcome<kj::Own<DiskFile>>(Errno::OVERLOADED);
     auto path = pathOf(name);
+    if (path == disk_.badInode_) return Outcome<kj::Own<DiskFile>>(Errno::IO);
     auto found = disk_.names_.find(path);
     bool there = found != disk_.names_.end();
     if (!there && mode == OpenMode::MUST_EXIST) return Outcome<kj::Own<DiskFile>>(Errno::NO_ENT);

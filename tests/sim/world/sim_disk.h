@@ -84,6 +84,9 @@ class SimDisk {
   // Flushes of files, names and Kvs are confirmed but stay in the drive's cache; a Kv loses whole commits, the last ones first.
   // A power cut switches it off. Switching it off by hand makes the confirmed flushes durable.
   bool liesAboutFlushes() const { return faults_->lies; }
+  void failOpens(std::string path) {
+    badInode_ = kj::mv(path);
+  }  // IO, as with a bad inode; one file at a time
   void setDelayUs(uint64_t low, uint64_t high, uint64_t syncLow, uint64_t syncHigh);
   bool flipBit(const std::string& path, uint64_t offset,
                uint8_t bit);         // on the platter; false: no such byte
@@ -128,6 +131,7 @@ class SimDisk {
   bool punches_ = true;
   bool hidesSpace_ = false;
   bool failSyncs_ = false;
+  std::string badInode_;
   std::shared_ptr<FlushFaults> faults_ = std::make_shared<FlushFaults>();
   size_t confirmedSteps_ = 0;  // of unsyncedSteps_, by a drive that lies
   uint64_t delayUs_[2] = {5, 60};

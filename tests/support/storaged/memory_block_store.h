@@ -98,8 +98,9 @@ class MemoryBlockStore final : public BlockStore {
     disk_->blocks[block].state.doubtful = false;
     return kj::READY_NOW;
   }
-  kj::Promise<Outcome<BlockPiece>> read(BlockId block, uint32_t offset, uint32_t bytes) override {
-    return delay().then([this, block, offset, bytes]() -> Outcome<BlockPiece> {
+  kj::Promise<Outcome<BlockContents>> readAny(BlockId block, uint32_t offset,
+                                              uint32_t bytes) override {
+    return delay().then([this, block, offset, bytes]() -> Outcome<BlockContents> {
       auto it = disk_->blocks.find(block);
       if (it == disk_->blocks.end()) return Errno::NO_BLOCK;
       if (it->second.bad || it->second.state.doubtful) return Errno::CORRUPT;
@@ -109,7 +110,7 @@ class MemoryBlockStore final : public BlockStore {
       BlockPiece piece;
       piece.data = kj::heapArray<kj::byte>(reinterpret_cast<const kj::byte*>(all.data()) + from, n);
       if (n > 0) piece.sums = unitSums(offset, piece.data);
-      return kj::mv(piece);
+      return BlockContents(kj::mv(piece));
     });
   }
   Outcome<kj::Array<kj::byte>> filled(BlockId block) override {
@@ -127,8 +128,8 @@ class MemoryBlockStore final : public BlockStore {
     return std::vector<SharedUnits>();
   }
   kj::Promise<void> prefetch(BlockId first, uint32_t blocks) override { return kj::READY_NOW; }
-  kj::Promise<Outcome<RangeDigests>> rangeDigests(BlockId first, uint8_t bits) override {
-    return Outcome<RangeDigests>(Errno::NOT_SUP);
+  kj::Promise<Outcome<KnownDigests>> rangeDigests(BlockId first, uint8_t bits) override {
+    return Outcome<KnownDigests>(KnownDigests());
   }
   kj::Promise<void> tidy(BlockId block) override { return kj::READY_NOW; }
   kj::Promise<bool> scrubIndex(bool fromStart) override { return false; }
