@@ -111,6 +111,7 @@ struct ColdBlock {};  // it has a manifest here, and no bytes
 using BlockContents = std::variant<BlockPiece, ColdBlock>;
 
 using ChainBytes = std::map<ChainId, uint64_t>;
+using RolledBackBlocks = std::map<BlockId, BlockVersion>;  // with the version that each fell back to
 
 inline constexpr std::array<uint8_t, 6> kRangeBits{40, 32, 26, 20, 14, 8};
 // Persisted, and between stores: a chain's ids are cut into ranges of these sizes, each of which has a digest (C15).
@@ -241,6 +242,11 @@ class BlockStore {
   virtual kj::Promise<bool> scrubIndex(bool fromStart) = 0;
   // A step of verifying and repairing the index. False: that was the last.
   virtual void endScrub() = 0;
+  virtual RolledBackBlocks rolledBack() { return {}; }
+  // Blocks that a start has put back to an older version although it could not exclude that the newer one was synced (B14). Kept across
+  // restarts, whatever becomes of the blocks. Not among them: fragments, and blocks that have vanished, which read as an error (B5).
+  virtual void forgetRolledBack(const std::vector<BlockId>& blocks) {}
+  // Durable with the next checkpoint: a crash before it brings them back.
   virtual StoreCondition condition() = 0;
   virtual kj::Promise<void> nextDamage() = 0;
   virtual uint64_t since() = 0;  // Y8

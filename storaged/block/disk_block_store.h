@@ -64,8 +64,10 @@ class DiskBlockStore final : public BlockStore {
   kj::Promise<void> tidy(BlockId block) override { return tidier_.tidy(block); }
   kj::Promise<bool> scrubIndex(bool fromStart) override { return tidier_.scrubIndex(fromStart); }
   void endScrub() override { tidier_.endScrub(); }
-  RolledBackBlocks rolledBack() { return index().rolledBack(); }
-  void forgetRolledBack(const std::vector<BlockId>& blocks) { index().forgetRolledBack(blocks); }
+  RolledBackBlocks rolledBack() override { return index().rolledBack(); }
+  void forgetRolledBack(const std::vector<BlockId>& blocks) override {
+    index().forgetRolledBack(blocks);
+  }
   StoreCondition condition() override;
   kj::Promise<void> nextDamage() override { return parts_.health.nextDamage(); }
   uint64_t since() override { return parts_.cell->since(); }

@@ -107,7 +107,6 @@ struct Usage {
   ChainBytes held;
 };
 
-using RolledBackBlocks = std::map<BlockId, BlockVersion>;
 struct Rollbacks {
   uint64_t log = 0;  // equal to Meta::log unless an older release, without SYNC records, has run
   RolledBackBlocks blocks;

@@ -36,10 +36,7 @@ struct Overwritten : World {
     ASSERT_EQ(sync(), Errno::OK);
     powerCut();
   }
-  bool isNamed() {
-    return kj::downcast<block::DiskBlockStore>(*store).rolledBack() ==
-           block::RolledBackBlocks{{kBlock, {1, 1}}};
-  }
+  bool isNamed() { return store->rolledBack() == RolledBackBlocks{{kBlock, {1, 1}}}; }
 
   const std::string before = std::string(1 << 20, 'o');
   std::string after;
@@ -54,7 +51,7 @@ TEST(Rollbacks, B3ASyncedOverwriteWithAFlippedBitStillCounts) {
     EXPECT_EQ(w.read(kBlock, 0, kUnitBytes).err(), Errno::CORRUPT);
     EXPECT_EQ(*w.read(kBlock, kUnitBytes, 600'000), w.after.substr(kUnitBytes, 600'000));
     EXPECT_EQ(w.store->condition().damages, 1U);
-    EXPECT_TRUE(kj::downcast<block::DiskBlockStore>(*w.store).rolledBack().empty());
+    EXPECT_TRUE(w.store->rolledBack().empty());
   }
 }
 
@@ -118,12 +115,12 @@ TEST(Rollbacks, B14TheListOutlivesStartsAndTheConversionUntilItIsForgotten) {
   w.powerCut();
   w.open();
   EXPECT_TRUE(w.isNamed());
-  kj::downcast<block::DiskBlockStore>(*w.store).forgetRolledBack({kBlock});
-  EXPECT_TRUE(kj::downcast<block::DiskBlockStore>(*w.store).rolledBack().empty());
+  w.store->forgetRolledBack({kBlock});
+  EXPECT_TRUE(w.store->rolledBack().empty());
   w.sim.pass(40'000);
   w.powerCut();
   w.open();
-  EXPECT_TRUE(kj::downcast<block::DiskBlockStore>(*w.store).rolledBack().empty());
+  EXPECT_TRUE(w.store->rolledBack().empty());
 }
 
 TEST(Rollbacks, B14AWriteThatNoSyncHasCoveredIsNotReported) {
@@ -135,7 +132,7 @@ TEST(Rollbacks, B14AWriteThatNoSyncHasCoveredIsNotReported) {
   w.powerCut();
   w.open();
   EXPECT_TRUE(w.all(kBlock) == w.before);
-  EXPECT_TRUE(kj::downcast<block::DiskBlockStore>(*w.store).rolledBack().empty());
+  EXPECT_TRUE(w.store->rolledBack().empty());
 }
 
 TEST(Rollbacks, B14InTheLogOfAnOlderReleaseAnyUndoneWriteIsReported) {
@@ -156,7 +153,7 @@ TEST(Rollbacks, B14ATornRecordIsNotReportedWhileTheMachineRemembersItsSyncs) {
   w.flipNewBytes("/intents/");
   w.open();
   EXPECT_TRUE(w.all(kBlock) == w.before);
-  EXPECT_TRUE(kj::downcast<block::DiskBlockStore>(*w.store).rolledBack().empty());
+  EXPECT_TRUE(w.store->rolledBack().empty());
 }
 
 }  // namespace
