@@ -184,12 +184,8 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
     if (auto wrong = auditIndex(blocks); !wrong.empty())
       problems.push_back(cluster.storeName(i) + ": " + wrong);
   }
-  std::set<uint64_t> mayBeLost;
-  for (auto file : cluster.damagedFiles) {
-    for (auto& placed : cluster.blocksOf(file)) mayBeLost.insert(placed.block.value);
-  }
   for (auto& [block, use] : named) {
-    if (use == schema::Admin::Use::ROW && lying.count(block) == 0 && !mayBeLost.contains(block)) {
+    if (use == schema::Admin::Use::ROW && lying.count(block) == 0) {
       problems.push_back("a row names a block that lies nowhere: " + std::to_string(block));
     }
   }

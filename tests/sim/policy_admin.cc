@@ -156,7 +156,6 @@ Task<void> PolicyAdmin::convertSome() {
 
 bool PolicyAdmin::hasLostUnits(InodeId file) {
   // Unsynced writes that a power cut took (B5).
-  if (cluster_.damagedFiles.contains(file)) return true;
   for (auto& placed : cluster_.blocksOf(file)) {
     for (auto i : placed.stores) {
       if (cluster_.store(i).store().lost(placed.block).any()) return true;

@@ -125,7 +125,6 @@ std::vector<std::string> RedundancyOracle::wrongReplicas() {
   std::vector<std::string> wrong;
   for (auto& live : liveBlocks()) {
     auto stores = cluster_.storesWith(live.block);
-    if (stores.empty() && cluster_.damagedFiles.contains(live.file)) continue;
     size_t promised = copies(live.pool.replicas), ofClass = 0;
     std::set<std::string> hosts;
     std::string names;
