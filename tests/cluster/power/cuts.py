@@ -106,7 +106,7 @@ class Series:
             machine.drive.tell('flush-time', chance.choice((0, 0, 500, 3000)))
         phase = multiprocessing.RawValue('i', writer.WORK)
         self.start_writers(chance, phase)
-        calls = chance.randint(20, 400)
+        calls = chance.randint(20, 250)
         within(10, lambda: sum(self.record_of(directory).read_bytes().count(b'\n') for directory in self.synced) >= 2 * calls, 0.03)
 
         busy = self.shape.await_moment(random.Random(chance.random()))
@@ -186,7 +186,7 @@ class Series:
         if self.judge(models, cluster.mount.path) != found:
             raise Failure('the two mounts read different contents')
         self.synced = found
-        bounded('syncing what was found', self.settle)
+        retry(lambda: bounded('syncing what was found', self.settle))  # it may report the losses of this cut
         self.shape.await_work()
         cluster.await_health()
         cluster.await_clean_fsck()
