@@ -1,5 +1,5 @@
 # server -> service -> cold -> replica -> chain -> coding -> block -> tree -> common.
-dfs_library(dfs_block "tree;block" dfs_common)
+dfs_library(dfs_block "tree;block;block/legacy" dfs_common)
 dfs_library(dfs_coding coding dfs_block PkgConfig::ISAL)
 dfs_library(dfs_replica "chain;replica" dfs_block)
 dfs_library(dfs_cold cold dfs_replica dfs_coding)

@@ -92,6 +92,11 @@ WRAPPED = {
     'expat.h': ['tools/gateway/http/xml.cc'],
 }
 
+# The old store formats are in the layer of storaged/block, of which only these files use them.
+LEGACY = 'storaged/block/legacy/'
+LEGACY_USERS = ['storaged/block/' + name for name in
+                'block_index.h checkpointer.cc disk_block_store.cc disk_block_store.h index_kv.h recovery.cc'.split()]
+
 # Chance is handed in: these stand only where the host is wrapped, and in programs' mains.
 HOST_CALLS = re.compile(
     r'\b(std::random_device|std::rand\b|\brand\(\)|std::chrono::\w+_clock::now|clock_gettime\(|gettimeofday\(|'
@@ -135,6 +140,8 @@ def check_includes(path, text, problems):
                 problems.append(f'{path}:{number}: only the file that wraps it may include {name}')
         if not re.match(r'(common|nameserver|storaged|fuse-client|tools|tests)/', name):
             continue
+        if name.startswith(LEGACY) and not path.startswith(LEGACY) and path not in LEGACY_USERS:
+            problems.append(f'{path}:{number}: only the files in LEGACY_USERS may include {name}')
         target = folder_of(name)
         if name.startswith('tests/'):
             if not path.endswith('_test.cc'):

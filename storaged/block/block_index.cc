@@ -212,7 +212,7 @@ SumsEntry BlockIndex::describeSums(BlockId block, const BlockRecord& record) {
 Task<Outcome<KnownDigests>> BlockIndex::rangeDigests(BlockId first, uint8_t bits, uint64_t salt) {
   size_t level = std::find(kRangeBits.begin(), kRangeBits.end(), bits) - kRangeBits.begin();
   if (level + 1 >= kRangeBits.size() || rangeOf(first, bits) != first) co_return Errno::INVAL;
-  if (kv_.stage() != IndexKv::Stage::TREE) co_return KnownDigests();
+  if (kv_.stage() != IndexStage::TREE) co_return KnownDigests();
   // Before and after the wait: the digests are of a moment in between.
   std::set<BlockId> unsure;
   auto collect = [&]() {
@@ -290,7 +290,7 @@ void BlockIndex::convert(BlockId block) {
 }
 
 void BlockIndex::beginConversion() {
-  kv_.beginConversion();
+  kv_.lmdb().beginConversion();
   unconverted_ = blockCount_;
   dirty_ = true;
 }

@@ -7,9 +7,9 @@
 
 #include "storaged/block/digest_table.h"
 #include "storaged/block/intent.h"
+#include "storaged/block/legacy/sum_groups.h"
 #include "storaged/block/shared_slots.h"
 #include "storaged/block/slot_pool.h"
-#include "storaged/block/sum_groups.h"
 #include "storaged/block/sum_slots.h"
 
 namespace dfs::block {
@@ -64,7 +64,7 @@ class BlockIndex {
 
   void finalizeFormat() { finalized_ = true; }
   bool isFinalized() const { return finalized_; }  // also by a record that needs format 4 (B9)
-  bool hasTree() const { return kv_.stage() != IndexKv::Stage::LMDB; }
+  bool hasTree() const { return kv_.stage() != IndexStage::LMDB; }
   void beginConversion();  // as in IndexKv
   uint64_t blocksToConvert() const { return hasTree() ? unconverted_ : blockCount_; }
 

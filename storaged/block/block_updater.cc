@@ -1,7 +1,5 @@
 #include "storaged/block/block_updater.h"
 
-#include "common/base/checksum.h"
-
 namespace dfs::block {
 
 namespace {
@@ -238,28 +236,6 @@ Task<Errno> BlockUpdater::erase(BlockId block) {
   intent.kind = Intent::Kind::ERASE;
   intent.block = block;
   co_return co_await journal_.append(kj::mv(intent), {}, none, LoggedUnits());
-}
-
-Task<void> BlockUpdater::accept(BlockId block) {
-  while (locks_.isLocked(block)) co_await locks_.nextUnlock();
-  auto lock = locks_.lock(block);
-  auto found = co_await parts_.index.fetchForUpdate(block, ~UnitSet());
-  Intent intent;
-  intent.block = block;
-  intent.record = parts_.index.find(block).orDefault(BlockRecord());
-  if (!std::exchange(intent.record.doubtful, false)) co_return;
-  // What was whole keeps its sum: bytes that have gone bad since do not become right.
-  intent.changed =
-      intent.record.layout.units() & found.sums.where([](uint64_t sum) { return sum == kTornSum; });
-  auto torn = unitsIn(intent.changed);
-  auto bytes = kj::heapArray<kj::byte>(kUnitBytes);
-  for (auto unit : torn) {
-    auto slot = intent.record.layout.only(unitRange(unit, unit + 1)).slots.begin()->first;
-    auto err = co_await parts_.segments.read(slot, unit * kUnitBytes, bytes);
-    intent.sums.push_back(err == Errno::OK ? checksum(bytes) : kTornSum);
-  }
-  UnitAllocator::Claim none(parts_.allocator, block);
-  co_await journal_.append(kj::mv(intent), kj::mv(found.sums), none, LoggedUnits());
 }
 
 }  // namespace dfs::block

@@ -24,7 +24,6 @@ class BlockUpdater {
   Task<Errno> reserve(BlockWrite write);
   Task<Errno> apply(BlockWrite write);
   Task<Errno> erase(BlockId block);
-  Task<void> accept(BlockId block);
 
  private:
   struct Update;  // lives in the frame of apply()

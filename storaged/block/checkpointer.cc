@@ -1,5 +1,7 @@
 #include "storaged/block/checkpointer.h"
 
+#include "storaged/block/legacy/downgrade.h"
+
 namespace dfs::block {
 namespace {
 
@@ -150,12 +152,8 @@ Task<Errno> Checkpointer::close() {
     recordSpace();
     co_return co_await parts_.index.commit(metaAfter(parts_.log.number()));
   }
-  if (err != Errno::OK || parts_.index.isFinalized()) co_return err;
-  err = co_await parts_.log.wipe();
   if (err != Errno::OK) co_return err;
-  Meta meta{parts_.log.number(), journal_.sequence(), kSingleSlotFormat};
-  if (parts_.index.isFinalized()) co_return Errno::OK;
-  co_return co_await parts_.index.commit(kj::mv(meta));
+  co_return co_await downgradeUnlessFinalized(parts_, journal_.sequence());
 }
 
 }  // namespace dfs::block

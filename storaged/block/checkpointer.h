@@ -22,7 +22,7 @@ class Checkpointer {
   Task<void> awaitNeededSpace();  // as in BlockStore
   Task<void> awaitNext();         // causes one. It also resolves when the store ends
   Task<void>
-  beginConversion();  // the same; that one is the last of format 4. REQUIRES: as IndexKv::beginConversion()
+  beginConversion();  // the same; that one is the last of format 4. REQUIRES: as for IndexKv::lmdb()
   bool isClosing() const { return closing_; }
   Task<Errno> close();
   // The last checkpoint; it leaves the previous format where that is possible (B9). NO_SPACE: the next start completes it.

@@ -1,9 +1,10 @@
 #include "storaged/block/disk_block_store.h"
 
 #include "storaged/block/disk_install.h"
+#include "storaged/block/legacy/startup_scan.h"
+#include "storaged/block/legacy/torn_units.h"
 #include "storaged/block/manifest.h"
 #include "storaged/block/sharing.h"
-#include "storaged/block/startup_scan.h"
 
 namespace dfs::block {
 
@@ -36,7 +37,7 @@ SumsEntry DiskBlockStore::sumsEntryOf(BlockId block) {
 
 StoreCondition DiskBlockStore::condition() {
   auto condition = parts_.health.condition();
-  condition.format = parts_.kv.stage() == IndexKv::Stage::TREE ? kStoreFormat : kIntentLogFormat;
+  condition.format = parts_.kv.stage() == IndexStage::TREE ? kStoreFormat : kIntentLogFormat;
   condition.blocksToConvert =
       converter_.isAllowed() || index().hasTree() ? index().blocksToConvert() : 0;
   condition.isIndexDiskFull = parts_.room.isIndexDiskFull();
@@ -52,7 +53,7 @@ kj::Maybe<StoredBlock> DiskBlockStore::find(BlockId block) {
 }
 
 kj::Promise<void> DiskBlockStore::accept(BlockId block) {
-  auto work = kj::Promise<void>(updater_.accept(block)).fork();
+  auto work = kj::Promise<void>(acceptTornUnits(parts_, journal_, locks_, block)).fork();
   tasks_.add(work.addBranch());
   return work.addBranch();
 }

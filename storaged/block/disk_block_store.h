@@ -4,7 +4,7 @@
 // Thread: the loop's. Owner: StorageServer, through BlockStore.
 
 #include "storaged/block/block_updater.h"
-#include "storaged/block/converter.h"
+#include "storaged/block/legacy/converter.h"
 #include "storaged/block/recovery.h"
 #include "storaged/block/tidier.h"
 

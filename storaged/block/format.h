@@ -33,6 +33,8 @@ inline constexpr KvTable kDigestTable{6};  // bits, first id of a range -> its d
 inline constexpr KvTable kErasedTable{7};
 // During the conversion, for each run of keys that were erased from LMDB: table and the key after it -> table and its first key.
 
+enum class IndexStage { LMDB, CONVERTING, TREE };  // where the tables are (B11)
+
 inline constexpr uint64_t kSingleSlotFormat = 3;  // the last with one slot for each block
 inline constexpr BlockId kAllCounted{UINT64_MAX};
 

@@ -6,23 +6,7 @@ namespace dfs::block {
 namespace {
 
 constexpr const char* kIndexDirectory = "index";
-constexpr const char* kConversionKey = "conversion";
 constexpr uint64_t kTurnMs = 10;
-constexpr std::array kConvertedTables{kRecordTable, kCountTable, kUserTable};
-
-bool isConverted(KvTable table) {
-  return std::find(kConvertedTables.begin(), kConvertedTables.end(), table) !=
-         kConvertedTables.end();
-}
-
-std::string withTable(KvTable table, Bytes key) {
-  return static_cast<char>(table) + stringOf(key);
-}
-
-std::string endOfTable(KvTable table) {
-  constexpr size_t kBeyondAnyKey = 17;
-  return static_cast<char>(table) + std::string(kBeyondAnyKey, '\xff');
-}
 
 }  // namespace
 
@@ -39,40 +23,6 @@ class IndexKv::Backing final : public KvBacking {
 
  private:
   IndexKv& index_;
-};
-
-class IndexKv::MergedCursor final : public KvCursor {
- public:
-  MergedCursor(IndexKv& index, KvTable table, Bytes key)
-      : index_(index), table_(table), fresh_(index.treeKv_->from(table, key)) {
-    auto first = std::max(Key{table, stringOf(key)}, index.converted_);
-    old_ = index.lmdb_->from(table, bytesOf(first.bytes));
-    settle();
-  }
-
-  bool valid() override { return current().valid(); }
-  Bytes key() override { return current().key(); }
-  Bytes value() override { return current().value(); }
-  void next() override {
-    if (!isOld_ && old_->valid() && old_->key() == fresh_->key()) old_->next();
-    current().next();
-    settle();
-  }
-
- private:
-  KvCursor& current() { return isOld_ ? *old_ : *fresh_; }
-  void settle() {
-    if (old_->valid() && Key{table_, stringOf(old_->key())} == index_.converted_) old_->next();
-    if (auto end =
-            old_->valid() ? index_.endOfErasedRun(withTable(table_, old_->key())) : std::nullopt)
-      old_ = index_.lmdb_->from(table_, bytesOf(end->substr(1)));
-    isOld_ = old_->valid() && (!fresh_->valid() || stringOf(old_->key()) < stringOf(fresh_->key()));
-  }
-
-  IndexKv& index_;
-  const KvTable table_;
-  kj::Own<KvCursor> fresh_, old_;
-  bool isOld_ = false;
 };
 
 IndexKv::IndexKv(Env& env, DamageListener& listener,
@@ -99,24 +49,12 @@ Task<void> IndexKv::open(bool mayBeNew) {
     KJ_REQUIRE(err == Errno::OK, "the store cannot begin a new index", nameOf(err));
     identityNamesTree_ = false;
   }
-  if (found) {
-    stage_ = Stage::TREE;
-    auto position = treeKv_->get(kMetaTable, bytesOf(kConversionKey));
-    KJ_IF_MAYBE(bytes, position) {
-      stage_ = Stage::CONVERTING;
-      converted_ = {KvTable{bytes->front()}, stringOf(bytes->slice(1, bytes->size()))};
-    }
-  }
-  if (stage_ == Stage::TREE) {
+  if (found && !LmdbIndex::isBeingConvertedInto(*treeKv_)) {
     (void)co_await env_.disk.removeKv(kIndexDirectory);  // or at the next start
     co_return;
   }
-  lmdb_ = co_await env_.disk.openKv(kIndexDirectory);
-  KJ_REQUIRE(
-      stage_ == Stage::LMDB || lmdb_->from(kMetaTable, {})->valid(),
-      "the file index/data.mdb was lost during its conversion. This store is left as it is. Its "
-      "data is on the other "
-      "members of its chains: move the data directory away and start the daemon on an empty one");
+  auto lmdb = co_await env_.disk.openKv(kIndexDirectory);
+  lmdb_ = kj::heap<LmdbIndex>(kj::mv(lmdb), *treeKv_);
 }
 
 Task<void> IndexKv::verifyIdentity() {
@@ -127,54 +65,23 @@ Task<void> IndexKv::verifyIdentity() {
 }
 
 Kv& IndexKv::writable(KvTable table) {
-  bool isLmdb =
-      table == kSumTable || (stage_ == Stage::LMDB && table != kFreeTable && table != kDigestTable);
-  return isLmdb ? *lmdb_ : *treeKv_;
-}
-
-std::optional<std::string> IndexKv::endOfErasedRun(const std::string& key) {
-  auto run = treeKv_->from(kErasedTable, bytesOf(key + '\0'));
-  if (!run->valid() || stringOf(run->value()) > key) return std::nullopt;
-  return stringOf(run->key());
-}
-
-bool IndexKv::mayBeInLmdb(KvTable table, Bytes key) {
-  return stage_ == Stage::CONVERTING && isConverted(table) &&
-         converted_ < Key{table, stringOf(key)} && !endOfErasedRun(withTable(table, key));
-}
-
-bool IndexKv::eraseFromLmdb(KvTable table, Bytes key) {
-  // It joins the runs on both sides, so that a cursor passes any number of erased keys in one step.
-  auto at = lmdb_->from(table, key);
-  if (!at->valid() || at->key() != key) return false;
-  at->next();
-  auto next = at->valid() ? withTable(table, at->key()) : endOfTable(table);
-  auto own = withTable(table, key);
-  auto first = treeKv_->get(kErasedTable, bytesOf(own)).map(stringOf).orDefault(own);
-  auto end = endOfErasedRun(next).value_or(next);
-  treeKv_->erase(kErasedTable, bytesOf(own));
-  treeKv_->put(kErasedTable, bytesOf(end), bytesOf(first));
-  return true;
+  return hasLmdb() ? lmdb_->writable(table) : *treeKv_;
 }
 
 kj::Maybe<Bytes> IndexKv::get(KvTable table, Bytes key) {
-  auto found = writable(table).get(table, key);
-  return found == nullptr && mayBeInLmdb(table, key) ? lmdb_->get(table, key) : found;
+  return hasLmdb() ? lmdb_->get(table, key) : treeKv_->get(table, key);
 }
 
 kj::Own<KvCursor> IndexKv::from(KvTable table, Bytes key) {
-  if (stage_ == Stage::CONVERTING && isConverted(table) && table >= converted_.table)
-    return kj::heap<MergedCursor>(*this, table, key);
-  return writable(table).from(table, key);
+  return hasLmdb() ? lmdb_->from(table, key) : treeKv_->from(table, key);
 }
 
 bool IndexKv::erase(KvTable table, Bytes key) {
-  bool isInLmdb = mayBeInLmdb(table, key) && eraseFromLmdb(table, key);
-  return writable(table).erase(table, key) || isInLmdb;
+  return hasLmdb() ? lmdb_->erase(table, key) : treeKv_->erase(table, key);
 }
 
 kj::Promise<Errno> IndexKv::commit() {
-  commitEndsLmdb_ = stage_ == Stage::TREE && lmdb_.get() != nullptr;
+  commitEndsLmdb_ = hasLmdb() && stage() == IndexStage::TREE;
   committing_ = &writable(kRecordTable);
   committingBytes_ = uncommittedBytes();
   return noteOutcome(committing_->commit());
@@ -214,9 +121,10 @@ kj::Promise<void> IndexKv::prefetch(KvTable table, const std::string& first,
   if (isTurnOver()) return prefetchLater(table, first, last, entriesMax);
   auto fetched =
       tree_->prefetch(static_cast<uint8_t>(table), bytesOf(first), bytesOf(last), entriesMax);
-  if (stage_ != Stage::CONVERTING || !isConverted(table)) return fetched;
-  return fetched.then([this, table, key = withTable(table, bytesOf(first))]() {
-    return prefetch(kErasedTable, key, endOfTable(table), 2);
+  auto erased = hasLmdb() ? lmdb_->erasedRunsFrom(table, bytesOf(first)) : std::nullopt;
+  if (!erased) return fetched;
+  return fetched.then([this, range = kj::mv(*erased)]() {
+    return prefetch(kErasedTable, range.first, range.second, 2);
   });
 }
 
@@ -224,41 +132,6 @@ Task<void> IndexKv::prefetchLater(KvTable table, std::string first, std::string 
                                   size_t entriesMax) {
   co_await env_.clock.timer().afterDelay(kj::MICROSECONDS);
   co_await prefetch(table, first, last, entriesMax);
-}
-
-void IndexKv::beginConversion() {
-  stage_ = Stage::CONVERTING;
-  savePosition();
-}
-
-std::optional<IndexKv::Key> IndexKv::nextToConvert() {
-  for (auto table : kConvertedTables) {
-    if (table < converted_.table) continue;
-    auto first =
-        table == converted_.table && !converted_.bytes.empty() ? converted_.bytes + '\0' : "";
-    auto cursor = lmdb_->from(table, bytesOf(first));
-    if (cursor->valid()) return Key{table, stringOf(cursor->key())};
-  }
-  return std::nullopt;
-}
-
-void IndexKv::convert(const Key& key) {
-  auto value = get(key.table, bytesOf(key.bytes));
-  KJ_IF_MAYBE(bytes, value) treeKv_->put(key.table, bytesOf(key.bytes), *bytes);
-  treeKv_->erase(kErasedTable, bytesOf(withTable(key.table, bytesOf(key.bytes))));
-  converted_ = key;
-  savePosition();
-}
-
-void IndexKv::savePosition() {
-  treeKv_->put(kMetaTable, bytesOf(kConversionKey),
-               bytesOf(withTable(converted_.table, bytesOf(converted_.bytes))));
-}
-
-void IndexKv::endConversion() {
-  stage_ = Stage::TREE;
-  for (auto table : kConvertedTables) treeKv_->erase(kErasedTable, bytesOf(endOfTable(table)));
-  treeKv_->erase(kMetaTable, bytesOf(kConversionKey));
 }
 
 }  // namespace dfs::block

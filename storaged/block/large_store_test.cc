@@ -131,9 +131,9 @@ TEST(LargeStore, DuringTheConversionTheIndexIsAMapWhateverIsErased) {
   };
   for (int i = 0; i < 600; ++i) put();
   ASSERT_EQ(kv.createTree().wait(w.sim.scope), Errno::OK);
-  kv.beginConversion();
-  for (auto next = kv.nextToConvert(); next; next = kv.nextToConvert()) {
-    kv.convert(*next);
+  kv.lmdb().beginConversion();
+  for (auto next = kv.lmdb().nextToConvert(); next; next = kv.lmdb().nextToConvert()) {
+    kv.lmdb().convert(*next);
     if (random.chance(50)) put();
     for (int erases = 0; erases < 3; ++erases) {
       std::pair key(table(), block::slotKey(random.below(300)));
@@ -147,7 +147,7 @@ TEST(LargeStore, DuringTheConversionTheIndexIsAMapWhateverIsErased) {
                   at->value() == block::bytesOf(entry->second));
     ASSERT_FALSE(at->valid());
   }
-  kv.endConversion();
+  kv.lmdb().endConversion();
   EXPECT_FALSE(kv.from(block::kErasedTable, {})->valid());
 }
 

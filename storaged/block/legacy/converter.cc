@@ -1,4 +1,4 @@
-#include "storaged/block/converter.h"
+#include "storaged/block/legacy/converter.h"
 
 namespace dfs::block {
 namespace {
@@ -36,7 +36,7 @@ Task<void> Converter::begin() {
 }
 
 Task<bool> Converter::convertNext() {
-  auto key = parts_.kv.nextToConvert();
+  auto key = parts_.kv.lmdb().nextToConvert();
   if (!key) co_return false;
   co_await parts_.kv.prefetch(key->table, key->bytes);
   if (key->table == kRecordTable) {
@@ -44,12 +44,12 @@ Task<bool> Converter::convertNext() {
     while (locks_.isLocked(block)) co_await locks_.nextUnlock();
     if (goesOn()) parts_.index.convert(block);
   }
-  if (goesOn()) parts_.kv.convert(*key);
+  if (goesOn()) parts_.kv.lmdb().convert(*key);
   co_return true;
 }
 
 Task<void> Converter::run() {
-  if (parts_.kv.stage() == IndexKv::Stage::TREE) co_return;
+  if (parts_.kv.stage() == IndexStage::TREE) co_return;
   if (!parts_.index.hasTree()) co_await begin();
   auto& clock = parts_.env.clock;
   bool isWorthTelling = parts_.index.blockCount() > 0;
@@ -66,7 +66,7 @@ Task<void> Converter::run() {
     co_await awaitRoom();
   }
   if (!goesOn()) co_return;
-  parts_.kv.endConversion();
+  parts_.kv.lmdb().endConversion();
   co_await checkpointer_.awaitNext();
   if (isWorthTelling) KJ_LOG(INFO, "this store has been converted to format 5");
 }

@@ -1,4 +1,4 @@
-#include "storaged/block/startup_scan.h"
+#include "storaged/block/legacy/startup_scan.h"
 
 #include "common/async/work_budget.h"
 

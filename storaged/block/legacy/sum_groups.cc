@@ -1,4 +1,4 @@
-#include "storaged/block/sum_groups.h"
+#include "storaged/block/legacy/sum_groups.h"
 
 namespace dfs::block {
 
