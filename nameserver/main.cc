@@ -30,6 +30,7 @@ struct Flags {
   std::string replicas = "auto";
   uint64_t nodesExpected = 1;
   uint64_t replaceAfterSec = ClusterOptions().replaceAfterMs / 1000;
+  uint64_t resumeAfterSec = ClusterOptions().resumeAfterMs / 1000;
   std::string backupEvery = "1h";
   uint64_t backupsKept = BackupOptions().kept;
   uint64_t rootUid = 0;
@@ -66,6 +67,8 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
            "Create chains once this many stores have registered");
   s.number(f.replaceAfterSec, "replace-after", "SECONDS",
            "Rebuild a store's replicas elsewhere after it is down this long; 0: never");
+  s.number(f.resumeAfterSec, "resume-after", "SECONDS",
+           "After a power failure, go on with one replica after waiting this long; 0: never");
   s.text(f.backupEvery, "backup-every", "TIME",
          "Interval between metadata backups, like 15m or 1h; 0: never");
   s.text(f.server.backups.directory, "backup-dir", "DIR",
@@ -127,6 +130,7 @@ kj::Maybe<int> parse(int argc, char** argv, Flags& f) {
   f.server.backups.kept = static_cast<uint32_t>(f.backupsKept);
   f.server.nodesExpected = static_cast<uint32_t>(f.nodesExpected);
   f.server.replaceAfterMs = kj::min(f.replaceAfterSec, uint64_t(1) << 40) * 1000;
+  f.server.resumeAfterMs = kj::min(f.resumeAfterSec, uint64_t(1) << 40) * 1000;
   f.server.delaysNames = !f.durableNames;
   f.server.rootUid = static_cast<uint32_t>(f.rootUid);
   f.server.rootGid = static_cast<uint32_t>(f.rootGid);

@@ -9,7 +9,8 @@ namespace dfs {
 namespace {
 
 ClusterOptions clusterOptionsOf(const NameServerOptions& options, const Takeover& takeover) {
-  return {options.nodesExpected, options.replaceAfterMs, takeover.warm ? takeover.lastRightMs : 0};
+  return {options.nodesExpected, options.replaceAfterMs, takeover.warm ? takeover.lastRightMs : 0,
+          options.resumeAfterMs};
 }
 
 }  // namespace

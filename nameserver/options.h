@@ -20,6 +20,7 @@ struct NameServerOptions {
   bool tieBreaker = false;
   uint32_t nodesExpected = 1;
   uint64_t replaceAfterMs = ClusterOptions().replaceAfterMs;
+  uint64_t resumeAfterMs = ClusterOptions().resumeAfterMs;
   BackupOptions backups = {};
   uint32_t keepGraceSec = 3'600;  // how long short-lived files are kept (P2); not 0
   bool create = false;

@@ -61,7 +61,7 @@ interface Admin {
                serveAlone @9; }
   # setReplicas concerns the whole cluster: it takes `replicas` and no node. So does useClasses (J2), which takes nothing.
   # setClass corrects the `storageClass` of a store (J1). NOT_SUP, for these two: the name server or the metadata format is too old.
-  # serveAlone: the store resumes the chains in which it waits for a second member (C17).
+  # serveAlone takes no node either: each member that waits for a second one resumes its chain (C17).
   discard @11 (blocks :List(UInt64), kept :Bool) -> ();
   # Those of them are deleted that nothing names; those from before a leap (N6) only with `kept`. At most kBlocksPerReclaimMax.
   # With `kept`, the others lose their unreferenced tails (R7).

@@ -128,6 +128,9 @@ struct StorageServer::Impl final : BlockRepairer, private kj::TaskSet::ErrorHand
   kj::Own<BadBlocks> bad;
   kj::Own<Replication> replication;
   kj::Own<ColdData> cold;
+  SetAsideShelf shelf{env.disk};
+  kj::Own<LateComparison> lateComparison;
+  kj::Own<SetAsideService> setAside;
   kj::Own<Scrub> scrub;
   kj::Own<Strays> strays;
   kj::Own<AccessParts> parts;
@@ -166,6 +169,8 @@ void StorageServer::Impl::warnOfOtherClass() {
 }
 
 kj::Promise<Repaired> StorageServer::Impl::repair(BlockId block) {
+  // A latecomer's replica is not replaced before it has been compared (C17).
+  if (keeper.lateSince(block.chain()) != 0) return Repaired{Errno::AGAIN};
   if (!isFragmentKey(block)) return units->repair(block);
   // The head rebuilds it.
   if (auto label = cold->fragments.markBad(block)) cold->client.suspect(label->manifest.block);
@@ -180,9 +185,13 @@ Task<void> StorageServer::Impl::assemble() {
                             options.badBlocksMax.value_or(kBadBlocksMax));
   ReplicaParts chain{env, keeper, *store, *locks, *bad, *client};
   replication = kj::heap<Replication>(chain, *units, *peers, pace);
-  cold = kj::heap<ColdData>(chain, *replication, pace, [this](std::vector<BlockId> blocks) {
+  auto askFates = [this](std::vector<BlockId> blocks) {
     return heartbeat->askFates(kj::mv(blocks));
-  });
+  };
+  cold = kj::heap<ColdData>(chain, *replication, pace, AskFates(kj::cp(askFates)));
+  lateComparison = kj::heap<LateComparison>(chain, shelf, lateSources(*cold, kj::cp(askFates)));
+  setAside = kj::heap<SetAsideService>(keeper, *store, shelf);
+  co_await shelf.load();
   co_await bad->load();
   co_await cold->fragments.load();
   scrub = kj::heap<Scrub>(env, *store, *locks, *bad, pace, backups, options.scrubSec);
@@ -220,8 +229,9 @@ Task<void> StorageServer::Impl::start() {
     warnOfOtherClass();
   });
   co_await assemble();
-  schema::StoreAdmin::Client admin = kj::heap<AdminAccess>(
-      *parts, kj::addRef(*calls), kj::Function<std::string()>([this]() { return statusJson(); }));
+  schema::StoreAdmin::Client admin =
+      kj::heap<AdminAccess>(*parts, *setAside, kj::addRef(*calls),
+                            kj::Function<std::string()>([this]() { return statusJson(); }));
 
   Announcement a;
   for (auto& address : options.listen) {
@@ -335,6 +345,7 @@ Task<void> StorageServer::Impl::stop() {
   links = nullptr;
   strays = nullptr;
   scrub = nullptr;
+  lateComparison = nullptr;
   cold = nullptr;
   replication = nullptr;
   bad = nullptr;
@@ -371,6 +382,7 @@ void StorageServer::Impl::report(schema::Registration::Report::Builder b) {
   b.setMended(bad->repairedBlocks());
   b.setMendedAt(bad->repairedAtSec());
   reportCondition(b);
+  setAside->report(b);
   b.setDiskProbesUs(kj::arrayPtr(probes.data(), probes.size()));
   auto fill = [](auto counters, uint64_t bytes, const RequestTimes& times) {
     counters.setBytes(bytes);

@@ -7,6 +7,7 @@
 #include "nameserver/admin/damage_status.h"
 #include "nameserver/admin/leader_metrics.h"
 #include "nameserver/admin/offsite_status.h"
+#include "nameserver/admin/set_aside_status.h"
 #include "nameserver/admin/store_list.h"
 #include "nameserver/cluster/pool.h"
 #include "nameserver/meta/past_queries.h"
@@ -144,6 +145,7 @@ std::vector<HealthSentence> Admin::health(std::vector<HealthSentence> sentences)
   addGroupHealth(options_.group(), env_.clock.bootMs(), sentences);
   addDamageHealth(options_.group(), env_.clock.wallTime().sec, sentences);
   addFailoverHealth(options_.group(), cluster_.view(), sentences);
+  addSetAsideHealth(cluster_, kv_, queries_, sentences);
   blocks_.damage.amendHealth(sentences);
   auto log = replicator_.status();
   if (log.full && log.members > 1) {

@@ -31,6 +31,7 @@ struct AdminPlanner {
   const StoreSummaries& stores;
   int64_t nowSec;
   NodeInfo node;
+  uint64_t setAside;  // versions that the store keeps
 
   AdminPlan granted(std::string text, std::vector<ChainInfo> chains = {},
                     bool losesData = false) const {
@@ -84,6 +85,11 @@ struct AdminPlanner {
       for (auto& stripe : chain.stripes) count += is(StripeCondition(chain, stripe, stores));
     }
     return count;
+  }
+
+  size_t uncomparedChains() const {
+    return std::ranges::count_if(
+        view.chains, [this](auto& one) { return one.second.latecomer(node.id) != nullptr; });
   }
 
   size_t dependentStripes() const { return stripesDependingOn(view, stores, node.id); }
@@ -167,6 +173,11 @@ struct AdminPlanner {
     }
     if (stripes != 0)
       text += "; " + counted(stripes, "stripe loses", "stripes lose") + " its fragments";
+    if (auto uncompared = uncomparedChains())
+      text += "; its replicas of " + counted(uncompared, "chain", "chains") + " are never compared";
+    if (setAside != 0)
+      text +=
+          "; " + counted(setAside, "set-aside version goes", "set-aside versions go") + " with it";
     if (lastOfChains != 0)
       text += "; data that only it holds in " + std::to_string(lastOfChains) + " chains is lost";
     if (lastOfChains != 0 && hasStripes(view))
@@ -174,6 +185,10 @@ struct AdminPlanner {
     if (dependent != 0)
       text += "; cold data in " + counted(dependent, "stripe", "stripes") + " may be lost";
     return text + policiesLeftShort();
+  }
+
+  void forgetLatecomer(ChainInfo& chain) const {
+    std::erase_if(chain.latecomers, [this](auto& late) { return late.node == node.id; });
   }
 
   AdminPlan remove() {
@@ -189,14 +204,24 @@ struct AdminPlanner {
                                 counted(dependent, "stripe", "stripes") +
                                 " of cold data: drain it first, or start their other stores"}};
     }
+    if (uncomparedChains() != 0 && !command.force) {
+      return {{Errno::BUSY, node.name + " may have the only copy of writes from before a power " +
+                                "failure: start it, so that it compares its replicas"}};
+    }
+    if (setAside != 0 && !command.force) {
+      return {{Errno::BUSY, node.name + " keeps versions of blocks that no other store has: " +
+                                "extract or drop them with `dfs set-aside`"}};
+    }
     auto heir = std::find_if(stores.begin(), stores.end(),
                              [&](auto& s) { return s.first != node.id && s.second.alive; });
     std::vector<ChainInfo> chains;
     for (auto& [id, chain] : view.chains) {
       bool isMember = chain.stateOf(node.id) != nullptr;
-      if (!isMember && !isInStripes(chain, node.id)) continue;
+      if (!isMember && !isInStripes(chain, node.id) && chain.latecomer(node.id) == nullptr)
+        continue;
       auto& next = chains.emplace_back(isMember ? withoutMember(chain, node.id) : chain);
       next.epoch = chain.epoch + 1;
+      forgetLatecomer(next);
       for (auto& stripe : next.stripes)
         std::erase_if(stripe.members, [this](auto& m) { return m.node == node.id; });
       if (!next.members.empty()) continue;
@@ -233,9 +258,14 @@ struct AdminPlanner {
 
   AdminPlan giveUpDisk() {
     auto chains = chainsWaitingFor(view, node.id);
-    if (!stores.at(node.id).gone || (chains.empty() && dependentStripes() == 0))
+    if (!stores.at(node.id).gone || chains.size() + dependentStripes() + uncomparedChains() == 0)
       return {{Errno::INVAL, "no data waits for the disk of " + node.name}};
     for (auto& chain : chains) chain = withAllThatIsLeft(chain);
+    for (auto& [id, chain] : view.chains) {
+      bool isListed = chain.stateOf(node.id).orDefault({}) == MemberState::LAST_SERVING;
+      if (chain.latecomer(node.id) != nullptr && !isListed) chains.emplace_back(chain).epoch += 1;
+    }
+    for (auto& chain : chains) forgetLatecomer(chain);
     node.incarnation = node.since = 0;  // its next registration is taken as it is
     return granted("the last disk of " + node.name + " is given up", kj::mv(chains), true);
   }
@@ -326,6 +356,25 @@ AdminPlan planUseOfClasses(const AdminCommand& command, const View& view, const 
   return {.reply = {Errno::OK, text}, .useClasses = true};
 }
 
+AdminPlan planServingAlone(const View& view, const StoreRegistry& registry) {
+  std::vector<ChainInfo> chains;
+  for (auto [id, wait] : registry.loneWaits().all()) {
+    auto& chain = view.chains.at(id);
+    ChainReports reports;
+    for (auto& m : chain.members) reports[m.node].presence = registry.sampled(m.node);
+    reports[wait.member].canCompare = reports[wait.member].mayServeAlone = true;
+    auto next = nextChain(chain, reports);
+    if (chain.servingCount() == 0 && next.servingCount() != 0) chains.push_back(kj::mv(next));
+  }
+  if (chains.empty())
+    return {{Errno::INVAL, "no chain waits for a second store: see `dfs status`"}};
+  auto text = counted(chains.size(), "chain resumes", "chains resume") + " with one store; ";
+  text += supports(view.format, Feature::OUTAGE_RECORDS)
+              ? "when the others return, their blocks that differ are set aside"
+              : "when the others return they are overwritten, since the upgrade is not finalized";
+  return {{Errno::OK, kj::mv(text)}, kj::mv(chains)};
+}
+
 }  // namespace
 
 std::vector<ChainInfo> chainsWaitingFor(const View& view, NodeId node) {
@@ -348,9 +397,12 @@ AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const 
              "storage classes need a newer metadata format: run `dfs upgrade finalize` first"}};
   }
   if (command.what == Order::USE_CLASSES) return planUseOfClasses(command, view, pools, stores);
+  if (command.what == Order::SERVE_ALONE) return planServingAlone(view, registry);
   auto node = view.node(command.node);
   if (node == nullptr) return {{Errno::NO_ENT, "there is no such store"}};
-  AdminPlanner of{command, view, pools, stores, nowSec, *node};
+  auto store = registry.find(node->id);
+  auto setAside = store == nullptr ? 0 : store->diskState.setAside.count;
+  AdminPlanner of{command, view, pools, stores, nowSec, *node, setAside};
   switch (command.what) {
     case Order::DRAIN:
       return of.drain();

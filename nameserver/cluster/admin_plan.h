@@ -1,6 +1,7 @@
 #pragma once
 // What follows from an administrator's command: drain, remove or maintain a store, give up its disk
-// (H3, C11), correct its class (J1), change the cluster's replica count (H9), or turn classes on (J2). Pure functions.
+// (H3, C11), correct its class (J1), change the cluster's replica count (H9), turn classes on (J2), or resume chains with one
+// member (C17). Pure functions.
 
 #include "nameserver/cluster/store_registry.h"
 
@@ -10,7 +11,7 @@ namespace dfs {
 
 struct AdminPlan {
   AdminReply reply;
-  // What is to be written: a store with its chains, or a setting, or nothing.
+  // What is to be written: a store with its chains, chains alone, a setting, or nothing.
   std::vector<ChainInfo> chains = {};
   std::optional<NodeInfo> node = {};
   uint8_t replicas = 0;

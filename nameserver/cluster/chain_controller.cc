@@ -130,7 +130,9 @@ Task<void> ChainController::reconfigureChains() {
   for (auto id : chains) {
     auto next = c_.view.chains.at(id);
     for (auto node : forgotten[id]) next = withForgottenCopy(next, node);
-    next = nextChain(next, reportsFor(next, stores, arrivals));
+    auto reports = reportsFor(next, stores, arrivals);
+    next = nextChain(next, reports);
+    c_.registry.loneWaits().note(next, reports, c_.registry.nowMs());
     if (next.epoch != c_.view.chains.at(id).epoch) moved.push_back(kj::mv(next));
     co_await c_.budget.spend(kRecordsPerMove);
   }
@@ -145,6 +147,7 @@ Task<void> ChainController::reconfigureChains() {
     for (auto& m : chain.members) {
       if (m.state != MemberState::LAST_SERVING)
         c_.registry.liveness(m.node).untouched.erase(chain.id);
+      if (chain.servingCount() != 0) c_.registry.liveness(m.node).restored.erase(chain.id);
     }
   }
   for (auto& [id, presence] : c_.registry.sample()) {
@@ -173,7 +176,9 @@ std::vector<ChainId> ChainController::chainsThatMayChange(const StoreSummaries& 
   };
   std::vector<ChainId> chains;
   for (auto& [id, chain] : c_.view.chains) {
-    if (restores || !std::ranges::all_of(chain.members, isWell)) chains.push_back(id);
+    if (restores || !chain.latecomers.empty() || c_.registry.loneWaits().all().contains(id) ||
+        !std::ranges::all_of(chain.members, isWell))
+      chains.push_back(id);
   }
   return chains;
 }
@@ -208,6 +213,7 @@ ChainReports ChainController::reportsFor(const ChainInfo& chain, const StoreSumm
       report.untouched = store->untouched.count(chain.id) != 0;
       report.idle = mayBeReadOnly && store->activity == Activity::IDLE;
       report.blocked = store->activity == Activity::BLOCKED;
+      report.otherDisk = c_.registry.hasOlderDisk(*store);
     }
     if (arrivals.contains(m.node)) {
       auto& pending = *arrivals.at(m.node);
@@ -221,10 +227,24 @@ ChainReports ChainController::reportsFor(const ChainInfo& chain, const StoreSumm
         report.presence = Presence::UNKNOWN;  // whatever it was: it is waited for
       if (pending.olderDisk) report = {.presence = Presence::GONE, .otherDisk = true};
     }
-    if (node->incarnation == 0) report.otherDisk = true;
+    if (node->incarnation == 0 || node->role.duty == Duty::SUPERSEDED) report.otherDisk = true;
+    report.isOffline = !node->online;
+    report.joinsRestore = (store != nullptr && store->restored.contains(chain.id)) ||
+                          (arrivals.contains(m.node) && arrivals.at(m.node)->disk.isBeforeLeap);
+    report.mayServeAlone = c_.registry.loneWaits().isOver(chain.id, m.node, c_.registry.nowMs());
     reports[m.node] = report;
   }
+  for (auto& late : chain.latecomers) reports[late.node].hasCompared = hasCompared(chain.id, late);
   return reports;
+}
+
+bool ChainController::hasCompared(ChainId chain, Latecomer late) const {
+  auto node = c_.view.node(late.node);
+  if (node == nullptr || node->role.duty == Duty::SUPERSEDED) return true;  // declared lost
+  if (c_.registry.sampled(late.node) != Presence::ALIVE) return false;
+  auto& store = *c_.registry.find(late.node);
+  auto told = store.compared.find(chain);
+  return !store.comparesLate || (told != store.compared.end() && told->second == late.epoch);
 }
 
 Task<void> ChainController::writeOnlineFlags() {

@@ -37,6 +37,7 @@ class ChainController final : private kj::TaskSet::ErrorHandler {
   std::vector<ChainId> chainsThatMayChange(const StoreSummaries& stores, const Arrivals& arrivals);
   ChainReports reportsFor(const ChainInfo& chain, const StoreSummaries& stores,
                           const Arrivals& arrivals);
+  bool hasCompared(ChainId chain, Latecomer late) const;  // as in MemberReport
   Task<void> writeOnlineFlags();
   Task<void> writeEpochs();
   Task<void> createChains();

@@ -18,6 +18,18 @@ bool behind(const ChainMember& m) {
   return m.servedFrom == kMayBeBehind;
 }
 
+const MemberReport& reportOf(const ChainReports& reports, NodeId node) {
+  static const MemberReport kUnknown;
+  auto found = reports.find(node);
+  return found == reports.end() ? kUnknown : found->second;
+}
+
+bool isAwaited(const ChainMember& m, const MemberReport& report) {
+  // It is absent, and its disk should have every synced write.
+  return m.state == MemberState::LAST_SERVING && !behind(m) && report.presence == Presence::GONE &&
+         !report.otherDisk;
+}
+
 class Step {
   // One transition in the making.
  public:
@@ -29,6 +41,7 @@ class Step {
   }
 
   ChainInfo run(const ChainInfo& before) {
+    forgetCompared();
     judgeUpToDate();
     forgetLostMemory();
     bool moved = judgeChosen();
@@ -41,11 +54,7 @@ class Step {
   }
 
  private:
-  const MemberReport& report(NodeId node) const {
-    static const MemberReport kUnknown;
-    auto found = reports_.find(node);
-    return found == reports_.end() ? kUnknown : found->second;
-  }
+  const MemberReport& report(NodeId node) const { return reportOf(reports_, node); }
   Presence presence(const ChainMember& m) const { return report(m.node).presence; }
 
   bool any(MemberState state) const {
@@ -56,6 +65,14 @@ class Step {
   void retire(ChainMember& m) {
     m.state = here(presence(m)) ? MemberState::WAITING : MemberState::OFFLINE;
     m.servedFrom = 0;
+  }
+
+  void forgetCompared() {
+    // One that is among the last serving again, by a restore or a command, is compared by C5.
+    std::erase_if(next_.latecomers, [this](auto& late) {
+      auto state = next_.stateOf(late.node).orDefault(MemberState::OFFLINE);
+      return report(late.node).hasCompared || state == MemberState::LAST_SERVING;
+    });
   }
 
   void judgeUpToDate() {
@@ -125,14 +142,23 @@ class Step {
            anyLastHere([this](auto& m) { return !report(m.node).lacksRoom; });
   }
 
+  bool hasNobodyToCompareWith(const ChainMember& chosen) const {
+    return !report(chosen.node).joinsRestore && std::ranges::none_of(next_.members, [&](auto& m) {
+      return m.state == MemberState::LAST_SERVING && presence(m) != Presence::GONE &&
+             !report(m.node).isOffline;
+    });
+  }
+
   bool judgeChosen() {
     // True if it serves now.
     for (auto& m : next_.members) {
       if (m.node != chosen_) continue;
-      if (presence(m) == Presence::GONE || presence(m) == Presence::RESTARTED || givesWay(m)) {
+      bool isDone = presence(m) == Presence::ALIVE && report(m.node).asksToServe;
+      if (presence(m) == Presence::GONE || presence(m) == Presence::RESTARTED || givesWay(m) ||
+          (!isDone && hasNobodyToCompareWith(m))) {
         m.state = MemberState::LAST_SERVING;
         chosen_ = NodeId();
-      } else if (presence(m) == Presence::ALIVE && report(m.node).asksToServe) {
+      } else if (isDone) {
         serveWithout(m);
         return true;
       }
@@ -145,6 +171,18 @@ class Step {
       if (m.state == MemberState::LAST_SERVING && &m != &first) retire(m);
     }
     first.state = MemberState::SERVING;
+  }
+
+  bool serveUncompared(ChainMember& lone) {
+    // It has lost its memory, and cannot know what its disk has dropped. True if somebody serves now.
+    if (serveUpToDate()) return true;
+    for (auto& m : next_.members) {
+      if (report(lone.node).joinsRestore || !isAwaited(m, report(m.node))) continue;
+      if (!report(lone.node).mayServeAlone) return false;
+      next_.latecomers.push_back({m.node, next_.epoch + 1});
+    }
+    serveWithout(lone);
+    return true;
   }
 
   bool chooseFirst() {
@@ -175,13 +213,15 @@ class Step {
     };
     auto& first = **std::min_element(back.begin(), back.end(),
                                      [&](auto a, auto b) { return rank(a) < rank(b); });
-    if ((first.servedFrom != 0 && !behind(first)) || back.size() == 1 ||
-        !report(first.node).canCompare) {
+    if ((first.servedFrom != 0 && !behind(first)) || !report(first.node).canCompare) {
       serveWithout(first);
       return true;
     }
+    if (back.size() == 1) return serveUncompared(first);
     // Once the view tells where all of them are.
-    if (all([&](auto m) { return presence(*m) == Presence::ALIVE; })) {
+    if (all([&](auto m) {
+          return presence(*m) == Presence::ALIVE && !report(m->node).isOffline;
+        })) {
       first.state = MemberState::SYNCING;
       chosen_ = first.node;
     }
@@ -248,7 +288,7 @@ class Step {
     if (!any(MemberState::SERVING) || any(MemberState::SYNCING)) return;
     for (auto& m : next_.members) {
       if (m.state != MemberState::WAITING || !here(presence(m)) ||
-          apart(next_.tail().orDefault(NodeId()), m.node))
+          next_.latecomer(m.node) != nullptr || apart(next_.tail().orDefault(NodeId()), m.node))
         continue;
       bool hasSource = report(KJ_ASSERT_NONNULL(next_.tail())).presence == Presence::ALIVE;
       if (m.servedFrom == kUpToDate && !hasSource) continue;
@@ -324,6 +364,19 @@ ChainInfo withForgottenCopy(const ChainInfo& chain, NodeId node) {
   }
   next.epoch += 1;
   return next;
+}
+
+NodeId loneMember(const ChainInfo& chain, const ChainReports& reports) {
+  std::vector<NodeId> back;
+  bool awaitsAny = false;
+  for (auto& m : chain.members) {
+    auto& report = reportOf(reports, m.node);
+    if (takesUpdates(m.state)) return {};
+    awaitsAny = awaitsAny || isAwaited(m, report);
+    if (m.state == MemberState::LAST_SERVING && !behind(m) && report.presence != Presence::GONE)
+      back.push_back(m.node);
+  }
+  return awaitsAny && back.size() == 1 ? back[0] : NodeId();
 }
 
 ChainInfo nextChain(const ChainInfo& chain, const ChainReports& reports) {

@@ -15,6 +15,8 @@
 //   6. Of two neighbours that are alive and apart one waits, and is not brought up behind one from which it is apart.
 //   7. A member that leaves an idle chain is kUpToDate, and the others commit nothing while it is (C13). If it returns
 //      from a clean stop and all that served last are gone, it serves in their place.
+//   8. A member that has lost its memory serves without a comparison only if no other served last, or
+//      it may serve alone. The others are latecomers then, and are not resynced before they have compared (C17).
 //
 // Why one whole member is enough after all have restarted (C5): what was published had been synced
 // on each of them (Y1), and what was not is kept by its writers, whom Y3 tells to write it again.
@@ -48,6 +50,10 @@ struct MemberReport {
   Suspicion suspicion = {};
   bool idle = false, blocked = false;  // as in schema::Registration::Activity
   bool otherDisk = false;  // its disk is older than the one that served, or that was given up (C11)
+  bool isOffline = false;  // in the view, so no other member would compare with it
+  bool joinsRestore = false;   // it waits for no second member: late ones are compared by H6
+  bool mayServeAlone = false;  // it has waited long enough for a second member, or was told to
+  bool hasCompared = false;    // as a latecomer; also if it never will
 };
 
 using ChainReports = std::map<NodeId, MemberReport>;
@@ -62,6 +68,10 @@ ChainInfo withoutMember(const ChainInfo& chain, NodeId node);
 ChainInfo withForgottenCopy(const ChainInfo& chain, NodeId node);
 // That store has blocks of it from a history that the name server has lost (H6): the chain stops, and goes on when the store has been
 // compared with those that have served.
+
+NodeId loneMember(const ChainInfo& chain, const ChainReports& reports);
+// The member that waits for a second one (invariant 8), perhaps in doubt; 0: none.
+// REQUIRES: `chain` is a result of nextChain() with these reports.
 
 ChainInfo nextChain(const ChainInfo& chain, const ChainReports& reports);
 // The same if nothing changes, else with epoch + 1. A member without a report is UNKNOWN.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <kj/debug.h>
 
+#include <algorithm>
 #include <random>
 
 namespace dfs {
@@ -228,6 +229,8 @@ struct Machine {
       }
       report.canCompare = canCompare;
       report.untouched = chain.stateOf(id).orDefault(O) == L && random() % 4 == 0;
+      report.mayServeAlone = random() % 8 == 0;
+      report.hasCompared = n.up && syncs && random() % 2 == 0;
       all[id] = report;
     }
     auto before = chain;
@@ -272,7 +275,30 @@ struct Machine {
       doubt |= canCompare && all.at(m.node).presence == Presence::RESTARTED;
       here |= all.at(m.node).presence == Presence::ALIVE;
     }
-    ASSERT_FALSE(here && !doubt) << "a whole member is there and the chain waits";
+    auto lone = loneMember(chain, all);
+    bool awaitsSecond = canCompare && lone && !all.at(lone).mayServeAlone;
+    ASSERT_FALSE(here && !doubt && !awaitsSecond) << "a whole member is there and the chain waits";
+    checkLatecomers(before, all);
+  }
+
+  void checkLatecomers(const ChainInfo& before, const ChainReports& all) {
+    for (auto& late : before.latecomers) {
+      if (all.at(late.node).hasCompared) continue;
+      ASSERT_NE(chain.latecomer(late.node), nullptr);
+      ASSERT_FALSE(takesUpdates(KJ_ASSERT_NONNULL(chain.stateOf(late.node))));
+    }
+    if (!canCompare || before.servingCount() != 0 || chain.servingCount() != 1) return;
+    // One that serves on its own word must have kept its memory, or leave a record of the others.
+    auto first = *std::ranges::find(before.members, chain.members[0].node, &ChainMember::node);
+    auto& report = all.at(first.node);
+    bool isTrusted = report.untouched || (first.servedFrom != 0 && !report.sinceChanged);
+    if (isTrusted || (first.state == Y && report.asksToServe)) return;
+    for (auto& m : before.members) {
+      if ((m.state != L && m.state != Y) || m.node == first.node) continue;
+      ASSERT_TRUE(report.mayServeAlone);
+      ASSERT_NE(chain.latecomer(m.node), nullptr);
+      ASSERT_EQ(chain.latecomer(m.node)->epoch, chain.epoch);
+    }
   }
 
   std::mt19937_64 random;

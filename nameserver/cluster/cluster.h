@@ -33,6 +33,8 @@ struct ClusterOptions {
   // A store that is away for so long gets its copies made anew on others (H2); 0: never.
   uint64_t predecessorMs = 0;
   // bootMs: no store has a right to serve that began later (S10). 0: this is a cold start, after which stores get more time (C5).
+  uint64_t resumeAfterMs = 300'000;
+  // How long a member that is back from a power failure waits for a second one (C17); 0: until a command.
 };
 
 struct HealthSentence {
@@ -80,6 +82,12 @@ struct ScrubReport {
   int64_t mendedAtSec = 0;
 };
 
+struct BlockSample {
+  // Likewise.
+  uint64_t count = 0;
+  std::vector<BlockId> first;
+};
+
 struct StoreDiskState {
   // Likewise.
   uint32_t format = 0;
@@ -87,6 +95,7 @@ struct StoreDiskState {
   std::string lastDamage;
   int64_t lastDamageAtSec = 0;
   bool isOutOfInodes = false, isOutOfDescriptors = false, isIndexDiskFull = false;
+  BlockSample setAside = {}, rolledBack = {};
 };
 
 struct StoreTraffic {

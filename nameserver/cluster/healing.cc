@@ -398,7 +398,7 @@ class Healer {
                                 [](auto& m) { return m.state == MemberState::SYNCING; });
     auto next = std::find_if(chain.members.begin(), chain.members.end(), [&](auto& m) {
       return m.state == MemberState::WAITING && comes(chain, m) &&
-             store(m.node).summary.apart.empty();
+             store(m.node).summary.apart.empty() && chain.latecomer(m.node) == nullptr;
     });
     if (syncing != chain.members.end() && next != chain.members.end() && hopeless(chain, *syncing))
       *next = {std::exchange(syncing->node, next->node), MemberState::WAITING, 0};

@@ -2,7 +2,6 @@
 
 #include "common/text/time_text.h"
 #include "nameserver/cluster/partial_failures.h"
-#include "nameserver/meta/may_be_behind.h"
 
 #include <algorithm>
 #include <unordered_map>
@@ -227,38 +226,6 @@ void inService(std::vector<HealthSentence>& all, const Effect& effect, const Hea
   }
 }
 
-void waitingChains(std::vector<HealthSentence>& all, const View& view,
-                   const StoreRegistry& registry) {
-  size_t waiting = 0;
-  std::set<NodeId> awaited;
-  for (auto& [id, chain] : view.chains) {
-    if (chain.servingCount() != 0) continue;
-    waiting += 1;
-    for (auto& m : chain.members) {
-      if (m.state == MemberState::LAST_SERVING && m.servedFrom != kMayBeBehind)
-        awaited.insert(m.node);
-    }
-  }
-  if (waiting == 0) return;
-  std::string names;
-  uint64_t since = registry.nowMs();
-  for (auto node : awaited) {
-    auto info = view.node(node);
-    if (info == nullptr) continue;
-    names += (names.empty() ? "" : ", ") + info->name;
-    since = std::min(since, registry.nowMs() - registry.silentMs(node));
-  }
-  all.push_back(
-      {true, "CHAINS_WAITING",
-       std::to_string(waiting) + " of " + std::to_string(view.chains.size()) +
-           " chains have no serving member",
-       "reads and writes of their blocks wait",
-       "they resume when one of the stores that served them last returns: " + names,
-       "start these daemons with their data; older replicas are used only after `dfs give-up-disk "
-       "NAME` declares the disk lost, or `dfs node remove NAME --force` removes the store",
-       since});
-}
-
 std::string blocksText(size_t count, const char* one, const char* many) {
   return std::to_string(count) + (count == 1 ? " block " : " blocks ") + (count == 1 ? one : many);
 }
@@ -321,7 +288,7 @@ void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts) {
   auto& view = facts.view;
   auto& registry = facts.registry;
   Pool pool(view, facts.pools.settings().replicas);
-  waitingChains(all, view, registry);
+  outageHealth(all, facts);
   badBlocks(all, view, registry);
   auto effects = effectsOf(facts);
   for (auto& [id, node] : view.nodes) {

@@ -20,7 +20,10 @@ struct HealthFacts {
 
 void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STORE_DOWN, STORE_EMPTY, STORE_DISK_OLDER, STORE_BROKEN, STORE_UNHEARD, STORE_SYNCING, STORE_FULL,
-// BLOCKS_LOST, BLOCKS_BAD, CHAINS_WAITING, FEW_STORES; and those of stripeHealth().
+// BLOCKS_LOST, BLOCKS_BAD, FEW_STORES; and those of the next two.
+
+void outageHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
+// CHAINS_WAITING, STORE_UNCOMPARED.
 
 void stripeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STRIPES_UNAVAILABLE, COLD_BLOCKS_LOST, MANIFESTS_RECOVERING, STRIPES_DEGRADED, STRIPES_UNCHECKED,

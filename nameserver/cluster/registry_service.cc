@@ -11,6 +11,7 @@ constexpr uint32_t kAsksMax = 65536;  // chains in one beat
 constexpr size_t kCommandBytesMax = 8192;
 constexpr size_t kRecordsPerAnswer = 64;  // that take as long as sending any answer
 constexpr uint32_t kDiskSawMax = 1024;
+constexpr size_t kSampledBlocksMax = 64;  // status names files from them; `count` is exact
 
 void noteBad(StoreLiveness& store, schema::Registration::BeatParams::Reader beat, uint64_t nowMs) {
   if (store.bad.count() == 0) store.badSinceMs = nowMs;
@@ -26,6 +27,20 @@ StoreTraffic trafficOf(schema::Registration::Traffic::Reader told) {
   return {told.getClockMs(), counters(told.getRead()), counters(told.getWrite())};
 }
 
+BlockSample sampleOf(schema::Registration::BlockSample::Reader told) {
+  BlockSample sample{told.getCount(), {}};
+  for (auto block : told.getFirst()) {
+    if (sample.first.size() < kSampledBlocksMax) sample.first.emplace_back(block);
+  }
+  return sample;
+}
+
+std::map<ChainId, uint64_t> epochsOf(capnp::List<schema::Registration::SyncedChain>::Reader told) {
+  std::map<ChainId, uint64_t> epochs;
+  for (auto one : told) epochs[ChainId(one.getChain())] = one.getEpoch();
+  return epochs;
+}
+
 bool noteReport(StoreLiveness& store, schema::Registration::Report::Reader told) {
   // True: it is apart from some store, or was until now.
   store.scrub = {told.getBlocks(),    told.getScrubPeriod(), told.getScrubBegan(),
@@ -38,7 +53,9 @@ bool noteReport(StoreLiveness& store, schema::Registration::Report::Reader told)
                      told.getLastMetadataRepairAt(),
                      told.getOutOfInodes(),
                      told.getOutOfDescriptors(),
-                     told.getIndexDiskFull()};
+                     told.getIndexDiskFull(),
+                     sampleOf(told.getSetAside()),
+                     sampleOf(told.getRolledBack())};
   std::vector<uint32_t> probes;
   for (auto us : told.getDiskProbesUs()) probes.push_back(us);
   store.lastDiskProbeUs = probes.empty() ? 0 : probes.back();
@@ -104,12 +121,13 @@ class RegistrationServer final : public schema::Registration::Server {
         ends->publisher.trigger.fire();
         return Errno::STALE;
       }
-      std::map<ChainId, uint64_t> asks;
-      if (params.getSynced().size() > kAsksMax) return Errno::INVAL;
-      for (auto ask : params.getSynced()) asks[ChainId(ask.getChain())] = ask.getEpoch();
+      if (params.getSynced().size() > kAsksMax || params.getCompared().size() > kAsksMax)
+        return Errno::INVAL;
+      auto asks = epochsOf(params.getSynced());
+      store->compared = epochsOf(params.getCompared());
       std::string broken(params.getBroken().begin(), params.getBroken().size());
       store->activity = params.getActivity();
-      bool news = asks != store->asks || broken != store->broken ||
+      bool news = asks != store->asks || broken != store->broken || !store->compared.empty() ||
                   store->activity == schema::Registration::Activity::BLOCKED;
       if (broken.empty() && !store->broken.empty()) {
         store->silentSinceMs = 0;
@@ -229,6 +247,7 @@ class RegistryServer final : public schema::Registry::Server {
       disk.untouched = params.getUntouched() &&
                        !beforeLeap;  // others may have gone on without it in the lost history
       disk.isBeforeLeap = beforeLeap;
+      disk.comparesLate = params.getComparesLate();
       if (params.hasFragments())
         disk.fragments = std::make_shared<FragmentBytes>(fromWire(params.getFragments()));
       if (beforeLeap) {

@@ -10,6 +10,7 @@ namespace dfs {
 namespace {
 
 constexpr size_t kChainWireBytes = 250;  // without its stripes; usually some 150
+constexpr size_t kLatecomerWireBytes = 16;
 constexpr size_t kChainBytesPerCommand = 1000 * kChainWireBytes;
 static_assert(kChainBytesPerCommand <= kEntryBytesMax);
 
@@ -17,7 +18,8 @@ std::vector<const ChainInfo*> chainsOfOneCommand(const std::vector<ChainInfo>& c
                                                  size_t from) {
   std::vector<const ChainInfo*> some;
   for (size_t bytes = 0; from < chains.size(); ++from) {
-    bytes += kChainWireBytes + stripeWireBytes(chains[from]);
+    bytes += kChainWireBytes + stripeWireBytes(chains[from]) +
+             chains[from].latecomers.size() * kLatecomerWireBytes;
     if (bytes > kChainBytesPerCommand && !some.empty()) break;
     some.push_back(&chains[from]);
   }
@@ -41,6 +43,7 @@ Task<Errno> StepContext::putChains(std::vector<ChainInfo> chains, bool losesData
     auto list = put.initChains(static_cast<uint32_t>(some.size()));
     for (uint32_t i = 0; i < list.size(); ++i) toWire(*some[i], list[i]);
     setStripes(put, some);
+    setLatecomers(put, some);
     auto err = co_await proposeForErrno(proposer, kj::mv(message));
     if (err != Errno::OK) co_return err;
     publisher.refresh();

@@ -224,8 +224,10 @@ void StoreAdmission::noteDisk(NodeId node, const DiskReport& disk) {
   store.bad = disk.bad;
   store.badSinceMs = store.lastBeatMs;
   if (disk.fragments != nullptr) store.noteFragments(disk.fragments);
-  if (!disk.untouched) return;
-  for (auto& chain : chainsWaitingFor(c_.view, node)) store.untouched.insert(chain.id);
+  store.comparesLate = disk.comparesLate;
+  if (!disk.untouched && !disk.isBeforeLeap) return;
+  auto& chains = disk.untouched ? store.untouched : store.restored;
+  for (auto& chain : chainsWaitingFor(c_.view, node)) chains.insert(chain.id);
 }
 
 void StoreAdmission::acceptOlderDisk(NodeId node) {

@@ -22,6 +22,7 @@ struct DiskReport {
   std::set<ChainId> forgotten;
   // What it has of these is from before the last leap, and was not compared since (H6).
   bool isBeforeLeap = false;
+  bool comparesLate = false;
   std::shared_ptr<const FragmentBytes> fragments;  // null: it knows no cold blocks
   BadBlockReport
       bad;  // known from the start, or another member could be dropped before the first heartbeat

@@ -23,7 +23,8 @@ Task<void> StoreCommands::executeQueued() {
     auto plan = planAdminCommand(command, c_.view, c_.publisher.pools(), c_.registry,
                                  c_.clock.wallTime().sec);
     auto reply = plan.reply;
-    if ((plan.node || plan.replicas != 0 || plan.useClasses) && !command.planOnly) {
+    bool changes = plan.node || !plan.chains.empty() || plan.replicas != 0 || plan.useClasses;
+    if (changes && !command.planOnly) {
       KJ_LOG(WARNING, "by an administrator's command", reply.text);
       auto err = co_await write(kj::mv(plan));
       KJ_REQUIRE(err == Errno::OK, "an administrator's command could not be written", nameOf(err));
@@ -44,6 +45,8 @@ Task<Errno> StoreCommands::write(AdminPlan plan) {
     if (!leaves) err = co_await c_.putNode(*plan.node);
     if (err == Errno::OK) err = co_await c_.putChains(kj::mv(plan.chains), plan.losesData);
     if (err == Errno::OK && leaves) err = co_await c_.putNode(*plan.node);
+  } else if (!plan.chains.empty()) {
+    err = co_await c_.putChains(kj::mv(plan.chains));
   } else {
     // Only the setting is recorded. Healing fits the chains to it, also after a restart.
     err = co_await c_.putPoolSettings(plan.replicas, plan.useClasses);

@@ -26,7 +26,8 @@ StoreRegistry::StoreRegistry(Clock& clock, const ClusterOptions& options)
       startMs_(clock.bootMs()),
       registerByMs_(options.predecessorMs == 0 ? startMs_ + kNodesSettleMs
                                                : kj::max(options.predecessorMs + kLeaseOverMs,
-                                                         startMs_ + kLeaderDiscoveryMs)) {}
+                                                         startMs_ + kLeaderDiscoveryMs)),
+      loneWaits_(options.resumeAfterMs) {}
 
 const StoreLiveness* StoreRegistry::find(NodeId node) const {
   auto found = stores_.find(node);
@@ -158,7 +159,10 @@ kj::Maybe<const std::string&> StoreRegistry::replacementCommand(NodeId node) con
 uint64_t StoreRegistry::admit(NodeId node, const StoreSpace& space,
                               schema::NodeControl::Client control) {
   auto& store = stores_[node];
-  store.latency = std::exchange(store, StoreLiveness()).latency;
+  auto before = std::exchange(store, StoreLiveness());
+  store.latency = kj::mv(before.latency);
+  store.restored = kj::mv(before.restored);
+  store.diskState.setAside = kj::mv(before.diskState.setAside);
   store.registration = ++lastRegistration_;
   store.connected = true;
   store.lastBeatMs = store.fullSinceMs = clock_.bootMs();

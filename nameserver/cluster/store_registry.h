@@ -14,6 +14,7 @@
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/latency.h"
+#include "nameserver/cluster/lone_waits.h"
 #include "nameserver/cluster/standstill.h"
 #include "nameserver/cluster/store_summary.h"
 
@@ -61,6 +62,9 @@ struct StoreLiveness {
   std::map<ChainId, uint64_t> asks;  // chains for which it asks to serve, in that epoch
   bool canCompare = false;           // MemberReport
   std::set<ChainId> untouched;       // chains whose data is unchanged since its clean shutdown
+  std::set<ChainId> restored;  // chains that it has not served since the metadata was restored
+  bool comparesLate = false;   // these two as in schema::Registry and Registration
+  std::map<ChainId, uint64_t> compared;
   HeldBytes held;
   bool counting = false;             // `held` is yet to come
   std::map<NodeId, FaultyLink> faultyLinks;
@@ -128,6 +132,8 @@ class StoreRegistry {
   void expectRegistration(NodeId node);  // it will be admitted at its next try; UNKNOWN until then
   StoreLiveness& liveness(NodeId node) { return stores_[node]; }
   const StoreLiveness* find(NodeId node) const;
+  LoneWaits& loneWaits() { return loneWaits_; }
+  const LoneWaits& loneWaits() const { return loneWaits_; }
 
   void noteEmptyDirectory(NodeId node, std::string command) {
     empty_[node] = {nowMs(), kj::mv(command)};
@@ -142,6 +148,7 @@ class StoreRegistry {
   const uint64_t replaceAfterMs_;
   const uint64_t startMs_;
   const uint64_t registerByMs_;  // bootMs
+  LoneWaits loneWaits_;
   uint64_t detectionResumesMs_ = 0;
   uint64_t lastRegistration_ = 0;
   std::map<NodeId, StoreLiveness> stores_;  // at most kNodesMax

@@ -1,5 +1,5 @@
 #pragma once
-// Writes the stripes of some chains into a message. Thread: any.
+// Writes what travels beside some chains into a message: their stripes and latecomers. Thread: any.
 
 #include "nameserver/meta/stripe_limits.h"
 
@@ -15,6 +15,23 @@ void setStripes(Builder b, const std::vector<const ChainInfo*>& chains) {
   uint32_t i = 0;
   for (auto* chain : chains) {
     for (auto& stripe : chain->stripes) toWire(chain->id, stripe, list[i++]);
+  }
+}
+
+template <typename Builder>
+void setLatecomers(Builder b, const std::vector<const ChainInfo*>& chains) {
+  // Likewise.
+  uint32_t count = 0;
+  for (auto* chain : chains) count += chain->latecomers.size();
+  if (count == 0) return;
+  auto list = b.initLatecomers(count);
+  uint32_t i = 0;
+  for (auto* chain : chains) {
+    for (auto& late : chain->latecomers) {
+      list[i].setChain(static_cast<uint32_t>(chain->id.value));
+      list[i].setNode(static_cast<uint32_t>(late.node.value));
+      list[i++].setEpoch(late.epoch);
+    }
   }
 }
 

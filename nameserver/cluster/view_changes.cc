@@ -22,8 +22,9 @@ template <typename Map> auto differingKeys(const Map& a, const Map& b) {
   return keys;
 }
 
-bool hasStripesFor(NodeId store, const ChainInfo& chain) {
-  return !chain.stripes.empty() && chain.stateOf(store) != nullptr;
+bool hasDetailsFor(NodeId store, const ChainInfo& chain) {
+  if (chain.stripes.empty() && chain.latecomers.empty()) return false;
+  return chain.stateOf(store) != nullptr || chain.latecomer(store) != nullptr;
 }
 
 void writeFor(Audience audience, NodeId store, const View& view, schema::View::Builder b) {
@@ -36,9 +37,10 @@ void writeFor(Audience audience, NodeId store, const View& view, schema::View::B
   if (!store) return;
   std::vector<const ChainInfo*> own;
   for (auto& [id, chain] : view.chains) {
-    if (hasStripesFor(store, chain)) own.push_back(&chain);
+    if (hasDetailsFor(store, chain)) own.push_back(&chain);
   }
   setStripes(b, own);
+  setLatecomers(b, own);
 }
 
 }  // namespace
@@ -93,9 +95,10 @@ void ViewChanges::write(const View& view, uint64_t base, Audience audience, sche
   for (uint32_t i = 0; i < list.size(); ++i) {
     auto& chain = view.chains.at(chains[i]);
     toWire(chain, list[i]);
-    if (hasStripesFor(store, chain)) own.push_back(&chain);
+    if (hasDetailsFor(store, chain)) own.push_back(&chain);
   }
   setStripes(b, own);
+  setLatecomers(b, own);
   b.setBase(base);
   b.setRemovedNodes(removedNodes.asPtr());
   b.setEndedSessions(endedSessions.asPtr());

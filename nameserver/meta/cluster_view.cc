@@ -64,6 +64,19 @@ bool addStripe(Store& store, schema::Stripe::Reader r, std::map<uint32_t, ChainI
   return true;
 }
 
+bool addLatecomer(Store& store, schema::Latecomer::Reader r,
+                  std::map<uint32_t, ChainInfo>& chains) {
+  // False: it is malformed.
+  auto found = chains.find(r.getChain());
+  if (found == chains.end() || !store.has(Table::NODE, key(r.getNode()))) return false;
+  auto& chain = found->second;
+  Latecomer late{NodeId(r.getNode()), r.getEpoch()};
+  if (late.epoch == 0 || late.epoch > chain.epoch || chain.latecomer(late.node) != nullptr)
+    return false;
+  chain.latecomers.push_back(late);
+  return true;
+}
+
 }  // namespace
 
 Errno applyPutNode(Context& c, schema::Node::Reader r, Answer& out) {
@@ -104,6 +117,11 @@ Errno applyPutChains(Context& c, schema::PutChains::Reader r) {
   if (c.store.supports(Feature::COLD_DATA)) {
     for (auto stripe : r.getStripes()) {
       if (!addStripe(c.store, stripe, chains)) return Errno::INVAL;
+    }
+  }
+  if (c.store.supports(Feature::OUTAGE_RECORDS)) {
+    for (auto late : r.getLatecomers()) {
+      if (!addLatecomer(c.store, late, chains)) return Errno::INVAL;
     }
   }
   for (auto chain : r.getChains()) {

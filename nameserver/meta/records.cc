@@ -15,6 +15,7 @@ constexpr uint8_t kNodeWithMachine = 3;
 constexpr uint8_t kNodeWithClass = 4;
 constexpr uint8_t kChainWithPool = 2;
 constexpr uint8_t kChainWithStripes = 3;
+constexpr uint8_t kChainWithLatecomers = 4;
 constexpr uint8_t kSessionWithMachine = 2;
 constexpr uint8_t kWithPast = 2;  // of inodes and entries
 constexpr uint8_t kWithGrace = 3;
@@ -393,22 +394,27 @@ NodeInfo decodeNode(NodeId id, Bytes value) {
 }
 
 RecordBytes encodeChain(const ChainInfo& chain) {
-  bool hasStripes = !chain.stripes.empty();
-  bool hasPool = hasStripes || chain.pool != PoolId();
-  Writer w(hasStripes ? kChainWithStripes : hasPool ? kChainWithPool : kVersion);
+  uint8_t version = !chain.latecomers.empty() ? kChainWithLatecomers
+                    : !chain.stripes.empty()  ? kChainWithStripes
+                    : chain.pool != PoolId()  ? kChainWithPool
+                                              : kVersion;
+  Writer w(version);
   w.u64(chain.epoch).u8(chain.replicas).u16(static_cast<uint16_t>(chain.members.size()));
   for (auto& m : chain.members) {
     w.u32(static_cast<uint32_t>(m.node.value)).u16(static_cast<uint16_t>(m.state));
     w.u64(m.servedFrom);
   }
-  if (hasPool) w.u8(static_cast<uint8_t>(chain.pool.storageClass)).u8(chain.pool.replicas);
-  if (hasStripes) w.u8(static_cast<uint8_t>(chain.stripes.size()));
+  if (version >= kChainWithPool)
+    w.u8(static_cast<uint8_t>(chain.pool.storageClass)).u8(chain.pool.replicas);
+  if (version >= kChainWithStripes) w.u8(static_cast<uint8_t>(chain.stripes.size()));
   for (auto& stripe : chain.stripes) writeStripe(w, stripe);
+  if (version >= kChainWithLatecomers) w.u16(static_cast<uint16_t>(chain.latecomers.size()));
+  for (auto& late : chain.latecomers) w.u32(static_cast<uint32_t>(late.node.value)).u64(late.epoch);
   return w.done();
 }
 
 ChainInfo decodeChain(ChainId id, Bytes value) {
-  Reader r(value, kChainWithStripes);
+  Reader r(value, kChainWithLatecomers);
   ChainInfo chain;
   chain.id = id;
   chain.epoch = r.u64();
@@ -419,6 +425,8 @@ ChainInfo decodeChain(ChainId id, Bytes value) {
   if (value[0] >= kChainWithPool) chain.pool = {static_cast<StorageClass>(r.u8()), r.u8()};
   if (value[0] >= kChainWithStripes) chain.stripes.resize(r.u8());
   for (auto& stripe : chain.stripes) stripe = readStripe(r);
+  if (value[0] >= kChainWithLatecomers) chain.latecomers.resize(r.u16());
+  for (auto& late : chain.latecomers) late = {NodeId(r.u32()), r.u64()};
   r.end();
   return chain;
 }

@@ -159,6 +159,14 @@ TEST(Records, NodesAndChainsComeBackAsTheyWere) {
             "05000000000000000103"
             "01040201020000000000000002060000000501070000000000");
   EXPECT_EQ(decodeChain(ChainId(1), Bytes(bytes.data(), bytes.size())), chain);
+  chain.stripes = {};
+  chain.latecomers = {{NodeId(9), 2}};
+  bytes = encodeChain(chain);
+  EXPECT_EQ(hex(bytes),
+            "040200000000000000030100040000000100"
+            "05000000000000000103"
+            "000100090000000200000000000000");
+  EXPECT_EQ(decodeChain(ChainId(1), Bytes(bytes.data(), bytes.size())), chain);
   node.storageClass = StorageClass::HDD;
   bytes = encodeNode(node);
   EXPECT_EQ(hex(bytes),

@@ -78,6 +78,10 @@ its ports on a trusted network.
 	When a store has been down this long (60), rebuild its replicas on other stores, if there are more stores than replicas; 0: never.
 	The store may return at any time.
 
+*--resume-after* _SECONDS_
+	After a power failure, data is unavailable until two of its stores have compared their replicas. When one has waited this long (300), it
+	serves alone; 0: only after *dfs node resume*.
+
 *--backup-every* _TIME_
 	Interval between metadata backups (1h), like _90s_, _15m_ or _1d_; 0: never. Each backup is written to _backups/_ on three stores,
 	in different failure domains where possible. The first is made a minute after startup. If backups take more than 5 % of a core or of a

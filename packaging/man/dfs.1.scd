@@ -306,6 +306,27 @@ cluster's root. Summaries go to standard error. It needs a server's key, and rea
 *-0*, *--null*
 	Print only the paths of lost files, unescaped and each ended by NUL.
 
+# DFS SET-ASIDE
+
+A store that returns late after a power failure sets aside its version of each block that may have a write which the cluster lacks
+(VERSIONS_SET_ASIDE). A store that has undone an unreadable last write lists the block as rolled back (FILES_ROLLED_BACK); those bytes
+are gone. Stores that are down are named and skipped; if one does not answer, the exit code is 3.
+
+*dfs set-aside ls* [*--json*]
+	List the blocks, with their files and offsets. The JSON entries have *state* (set-aside or rolled-back), *store*, *path*, *ino*,
+	*offset* and *block*.
+
+*dfs set-aside extract* _DIR_ [*--blocks*]
+	Create the local directory _DIR_, for you alone. _DIR_/_STORE_/files/_PATH_ is the file as it is now, with that store's versions in
+	place of the cluster's blocks. A version that is in no such file goes to _DIR_/_STORE_/blocks, as do all with *--blocks*. The exit code
+	is 3 if parts were unreadable, and 4 if nothing is set aside.
+
+*dfs set-aside drop* [*-y*|*--yes*]
+	Delete the versions that it lists, permanently. Without *--yes* it asks on a terminal, and otherwise only shows the plan.
+
+*--only* _PATH_
+	Only this file, or the files below this directory; from the cluster's root, as *ls* shows them.
+
 # DFS NODE
 
 Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount may follow.
@@ -327,7 +348,11 @@ Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount
 
 *dfs node remove* _STORE_ [*--force*]
 	Permanently remove it from the cluster; its disk is refused from then on. Replicas that it still held are rebuilt. Refused (exit
-	code 8) while it holds a last replica, which *--force* discards.
+	code 8) while it holds a last replica, replicas that are yet to be compared after a power failure, or set-aside versions; *--force*
+	discards them.
+
+*dfs node resume*
+	After a power failure, let the stores that are up serve alone, instead of waiting for a second one to compare with. It takes no _STORE_.
 
 *dfs node maintain* _STORE_ [*--for* _TIME_ | *--end*] [*--force*]
 	Let it be down this long (1h; at most 30d) without being replaced. Refused (8) without *--force* if files would be unavailable
@@ -1049,7 +1074,8 @@ if some writes could not be flushed.
 Declares the disk that _STORE_ last used permanently lost. *dfs status* lists the stores whose disks the cluster is waiting for:
 they are down, or have returned with an older disk (a restored copy). Blocks whose last complete replica was on that disk fall back
 to the newest remaining data, on an older disk of that store or on other stores. Later writes are lost, and files may mix old and
-new contents. If the store is in service, or no data is waiting for it, nothing is changed.
+new contents. It also ends the wait for a store that chains have resumed without (STORE_UNCOMPARED).
+If the store is in service, or no data is waiting for it, nothing is changed.
 
 *-y*, *--yes*
 	Do not ask first. It asks only on a terminal.

@@ -35,7 +35,7 @@ Strays::Strays(Env& env, ViewKeeper& keeper, BlockStore& store, UpdateLocks& loc
 bool Strays::isStray(ChainId id) const {
   auto chain = keeper_.view().chain(id);
   return keeper_.mayServe() && chain != nullptr && chain->stateOf(keeper_.self()) == nullptr &&
-         chain->servingCount() >= kj::max<size_t>(chain->replicas, 1);
+         keeper_.lateSince(id) == 0 && chain->servingCount() >= kj::max<size_t>(chain->replicas, 1);
 }
 
 Task<void> Strays::run() {

@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: Server. Invariants:
 //   1. A block goes only while the view is fresh, knows its chain, and has all its copies served elsewhere. Blocks of a chain that
-//      the view does not know stay: the name server may have been put back (N6).
+//      the view does not know stay: the name server may have been put back (N6). So do those that a latecomer has yet to compare (C17).
 //   2. Once this store is a member again and quiet() has resolved, no more of that chain goes.
 
 #include "storaged/block/block_store.h"

@@ -50,6 +50,8 @@ void ViewKeeper::install(View view) {
   std::erase_if(synced_, [this](const auto& entry) {
     return epochOf(entry.first) != entry.second || stateIn(entry.first) != MemberState::SYNCING;
   });
+  std::erase_if(compared_,
+                [this](const auto& entry) { return lateSince(entry.first) != entry.second; });
   for (auto& hook : hooks_) hook();
   changed_.wake();
 }
@@ -61,6 +63,19 @@ void ViewKeeper::recovered(ChainId chain) {
 
 void ViewKeeper::markSynced(ChainId chain) {
   if (stateIn(chain) == MemberState::SYNCING) synced_[chain] = epochOf(chain);
+}
+
+uint64_t ViewKeeper::lateSince(ChainId chain) const {
+  const auto* late = view_.chain(chain) == nullptr ? nullptr : view_.chain(chain)->latecomer(self_);
+  return late == nullptr ? 0 : late->epoch;
+}
+
+bool ViewKeeper::hasLatecomers(ChainId chain) const {
+  return view_.chain(chain) != nullptr && !view_.chain(chain)->latecomers.empty();
+}
+
+void ViewKeeper::markCompared(ChainId chain, uint64_t epoch) {
+  if (lateSince(chain) == epoch) compared_[chain] = epoch;
 }
 
 void ViewKeeper::extendRight(uint64_t untilBootMs) {
@@ -134,7 +149,8 @@ bool ViewKeeper::isHead(ChainId chain) const {
 bool ViewKeeper::isComplete(ChainId id) const {
   const auto* chain = view_.chain(id);
   return chain != nullptr && chain->servingCount() == chain->members.size() &&
-         chain->members.size() >= chain->replicas && manifestsLostAt(*chain) == 0;
+         chain->members.size() >= chain->replicas && manifestsLostAt(*chain) == 0 &&
+         chain->latecomers.empty();
 }
 
 const Stripe* ViewKeeper::stripe(StripeId id) const {

@@ -83,8 +83,8 @@ class ViewKeeper {
 
   bool isOnline(NodeId node) const;
   bool isHead(ChainId chain) const;
-  bool isComplete(
-      ChainId chain) const;  // enough members serve, no other is listed, and no manifest is awaited
+  bool isComplete(ChainId chain) const;
+  // Enough members serve, no other is listed, and neither a manifest nor a latecomer is awaited.
   const Stripe* stripe(StripeId id) const;    // null: none. Valid until the next view
   bool predatesRestore(BlockId block) const;  // its id was given before the last one (N6)
   bool serves(ChainId chain) const;                       // by the view; not asking for the right
@@ -101,6 +101,13 @@ class ViewKeeper {
   void markSynced(ChainId chain);  // it is complete and durable here; ignored unless SYNCING
   const std::map<ChainId, uint64_t>& synced() const { return synced_; }
   // Those that this member asks to serve, with their epochs (Y6).
+
+  uint64_t lateSince(
+      ChainId chain) const;  // as Latecomer::epoch of this store; 0: it is none (C17)
+  bool hasLatecomers(ChainId chain) const;
+  // Then only a write may raise a block's version, or it could pass that of a write which was lost.
+  void markCompared(ChainId chain, uint64_t epoch);  // ignored unless that is lateSince()
+  const std::map<ChainId, uint64_t>& compared() const { return compared_; }
 
   bool caughtUpWithChains() const;
   // It serves each of its chains, except those that have all their replicas without it.
@@ -121,6 +128,7 @@ class ViewKeeper {
   View view_;
   std::set<ChainId> recovering_;
   std::map<ChainId, uint64_t> synced_;
+  std::map<ChainId, uint64_t> compared_;
   std::vector<ChainId> reconfigured_;
   bool untouched_ = true;
   std::vector<kj::Function<void()>> hooks_;

@@ -126,6 +126,7 @@ Task<Errno> BlockReconciler::recoverManifest() {
 }
 
 Task<Errno> BlockReconciler::dropSuperseded() {
+  if (!chain_.latecomers.empty()) co_return Errno::OK;  // they may have the manifests (C17)
   // A block that is cold again has been synced on all members since it had an earlier manifest.
   if (chain_.servingCount() != chain_.members.size() && !seen_.manifest) co_return Errno::OK;
   std::vector<Holding*> superseded;

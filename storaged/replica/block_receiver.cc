@@ -176,7 +176,7 @@ Task<Errno> BlockReceiver::finishResync(RequestContext sender, ChainId chain) {
   if (err != Errno::OK) co_return err;
   refusal = parts_.keeper.admitsReplica(sender, chain);
   if (refusal != Errno::OK) co_return refusal;
-  parts_.keeper.markSynced(chain);
+  markSynced(parts_, chain);
   co_return Errno::OK;
 }
 

@@ -29,7 +29,7 @@ Task<void> OutageRecovery::recover(ChainId chain) {
     if (err != Errno::OK) {
       co_await parts_.env.clock.timer().afterDelay(kj::SECONDS);
     } else if (parts_.keeper.epochOf(chain) == epoch) {
-      if (compares) parts_.keeper.markSynced(chain);
+      if (compares) markSynced(parts_, chain);
       parts_.keeper.recovered(chain);
     }
   }

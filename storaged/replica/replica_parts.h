@@ -17,6 +17,16 @@ struct ReplicaParts {
   ReplicaClient& client;
 };
 
+inline void markSynced(const ReplicaParts& parts, ChainId chain) {
+  // It has what another member has, and so whatever was synced of the updates that it has undone (B14).
+  std::vector<BlockId> compared;
+  for (const auto& entry : parts.store.rolledBack()) {
+    if (entry.first.chain() == chain) compared.push_back(entry.first);
+  }
+  parts.store.forgetRolledBack(compared);
+  parts.keeper.markSynced(chain);
+}
+
 inline bool awaitsManifest(const ViewKeeper& keeper, BlockStore& store, BlockId block) {
   // Fragments may yet turn out to have a newer state of it than its chain (Z9).
   const auto* chain = keeper.view().chain(block.chain());

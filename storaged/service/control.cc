@@ -29,6 +29,7 @@ Task<void> removeFreed(AccessParts* parts, FreeContext context) {
     auto err = co_await parts->store.erase(block);
     if (err == Errno::OK) err = co_await parts->cold.fragments.removeAllOf(block);
     if (err != Errno::OK) break;  // the store is out of service
+    parts->store.forgetRolledBack({block});
     gone[block] = kj::mv(manifest);
   }
   // Once told that a block is gone the name server forgets it: after a power cut it must not be here again.
@@ -92,6 +93,7 @@ Task<void> tellSharers(AccessParts* parts, SharersCall context) {
 
 Task<Errno> trimAny(AccessParts* parts, uint64_t epoch, BlockId block, BlockVersion expected,
                     uint32_t length) {
+  if (parts->keeper.hasLatecomers(block.chain())) co_return Errno::WRONG_EPOCH;
   auto answer = co_await parts->replication.head.trim(parts->keeper.ownContext(epoch), block,
                                                       expected, length);
   if (answer.detour != WriteDetour::RESTORE_REPLICAS) co_return answer.err;
@@ -311,6 +313,25 @@ kj::Promise<void> AdminAccess::reconcile(ReconcileContext context) {
   return calls_->run([this, context]() mutable {
     return replyErrno(context,
                       parts_.cold.monitor.reconcile(BlockId(context.getParams().getBlock())));
+  });
+}
+
+kj::Promise<void> AdminAccess::setAside(SetAsideContext context) {
+  return calls_->run([this, context]() mutable -> kj::Promise<void> {
+    setAside_.list(context.getParams(), context.getResults());
+    return kj::READY_NOW;
+  });
+}
+
+kj::Promise<void> AdminAccess::readSetAside(ReadSetAsideContext context) {
+  return calls_->run([this, context]() mutable {
+    return replyErrno(context, setAside_.read(context.getParams(), context.getResults()));
+  });
+}
+
+kj::Promise<void> AdminAccess::dropSetAside(DropSetAsideContext context) {
+  return calls_->run([this, context]() mutable {
+    return replyErrno(context, setAside_.drop(context.getParams().getVersions()));
   });
 }
 

@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: the registration; connections.
 
 #include "storaged/service/block_replica.h"
+#include "storaged/service/set_aside_service.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -33,8 +34,9 @@ class Control final : public schema::NodeControl::Server {
 
 class AdminAccess final : public schema::StoreAdmin::Server {
  public:
-  AdminAccess(AccessParts& parts, kj::Own<Calls> calls, kj::Function<std::string()> status)
-      : parts_(parts), calls_(kj::mv(calls)), status_(kj::mv(status)) {}
+  AdminAccess(AccessParts& parts, SetAsideService& setAside, kj::Own<Calls> calls,
+              kj::Function<std::string()> status)
+      : parts_(parts), setAside_(setAside), calls_(kj::mv(calls)), status_(kj::mv(status)) {}
 
   kj::Promise<void> status(StatusContext context) override;
   kj::Promise<void> blocks(BlocksContext context) override;
@@ -43,9 +45,13 @@ class AdminAccess final : public schema::StoreAdmin::Server {
   kj::Promise<void> mend(MendContext context) override;
   kj::Promise<void> fragments(FragmentsContext context) override;
   kj::Promise<void> reconcile(ReconcileContext context) override;
+  kj::Promise<void> setAside(SetAsideContext context) override;
+  kj::Promise<void> readSetAside(ReadSetAsideContext context) override;
+  kj::Promise<void> dropSetAside(DropSetAsideContext context) override;
 
  private:
   AccessParts& parts_;
+  SetAsideService& setAside_;
   kj::Own<Calls> calls_;
   kj::Function<std::string()> status_;
 };

@@ -26,6 +26,15 @@ kj::Promise<bool> unlessFails(kj::Promise<bool> p, kj::Function<void(kj::Excepti
   });
 }
 
+void listEpochs(const std::map<ChainId, uint64_t>& epochs,
+                capnp::List<schema::Registration::SyncedChain>::Builder list) {
+  uint32_t listed = 0;
+  for (auto [chain, epoch] : epochs) {
+    list[listed].setChain(static_cast<uint32_t>(chain.value));
+    list[listed++].setEpoch(epoch);
+  }
+}
+
 void listBadBlocks(const BadBlocks& bad, schema::Registration::BeatParams::Builder beat) {
   auto list = beat.initBad(std::min<size_t>(bad.all().size() - bad.fragments(),
                                             schema::Registration::LISTED_BAD_BLOCKS_MAX));
@@ -221,6 +230,7 @@ Task<bool> Heartbeat::registerAnew() {
   req.setUntouched(announcement_.start.wasClean && keeper_.untouched() &&
                    store_.uncertain().empty());
   req.setVersion(kRegistryVersion);
+  req.setComparesLate(true);
   toWire(heard_, req.initHeard());
   req.getHeard().setInGroup(leader_->knowsGroup());
   auto holds = req.initHolds(static_cast<uint32_t>(chains.size()));
@@ -349,11 +359,10 @@ Task<bool> Heartbeat::beat() {
   req.setViewInstalled(keeper_.view().version);
   req.setViewSettled(settled_);
   fill(req.initSpace());
-  auto synced = req.initSynced(static_cast<uint32_t>(keeper_.synced().size()));
-  uint32_t listed = 0;
-  for (auto [chain, epoch] : keeper_.synced()) {
-    synced[listed].setChain(static_cast<uint32_t>(chain.value));
-    synced[listed++].setEpoch(epoch);
+  listEpochs(keeper_.synced(), req.initSynced(keeper_.synced().size()));
+  if (!keeper_.compared().empty()) {
+    listEpochs(keeper_.compared(), req.initCompared(keeper_.compared().size()));
+    reportAtMs_ = 0;  // or health could be ok before it knows what was set aside
   }
   req.setBroken(broken_);
   if (pipeline_.isBlocked()) req.setActivity(schema::Registration::Activity::BLOCKED);

@@ -51,6 +51,10 @@ Task<Errno> SimOperator::useClasses() {
   return sendOrder({}, [](auto order) { order.setOrder(schema::Admin::Order::USE_CLASSES); });
 }
 
+Task<Errno> SimOperator::resume() {
+  return sendOrder({}, [](auto order) { order.setOrder(schema::Admin::Order::SERVE_ALONE); });
+}
+
 Task<void> SimOperator::scrub(uint32_t store) {
   auto connection = co_await cluster_.dialTo(cluster_.storeName(store) + ":7401");
   co_await connection->bootstrap()

@@ -25,6 +25,7 @@ class SimOperator {
                     bool force = false);                            // as `dfs node`
   Task<Errno> setClass(uint32_t store, StorageClass storageClass);  // as `dfs node class`
   Task<Errno> useClasses();                                         // as `dfs classes on`
+  Task<Errno> resume();                                             // as `dfs node resume`
   Task<void> scrub(uint32_t store);                                 // as `dfs scrub start`
 
  private:

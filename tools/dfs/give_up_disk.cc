@@ -53,7 +53,7 @@ void addGiveUpDisk(Tool& tool) {
       "a copy\n"
       "of the disk, or older replicas on other stores. Later writes are lost; files may mix old "
       "and\n"
-      "new contents.\n"
+      "new contents. It also ends the wait for a store that chains have resumed without.\n"
       "Example:\n"
       "  dfs give-up-disk store1 --nameserver host1:7400");
   tool.setAction(verb, [&tool, store, yes]() { return run(tool.where, *store, yes->count() > 0); });

@@ -43,8 +43,8 @@ void groupVerbs(CLI::App& app) {
   group("Security commands", {"invite", "machine", "security"});
   group("Status and diagnosis commands",
         {"status", "health", "where", "top", "stats", "why", "locks", "bench", "version"});
-  group("Administration commands",
-        {"fsck", "lost", "give-up-disk", "node", "classes", "group", "upgrade", "replicas", "scrub", "limit"});
+  group("Administration commands", {"fsck", "lost", "set-aside", "give-up-disk", "node", "classes",
+                                    "group", "upgrade", "replicas", "scrub", "limit"});
   group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir"});
   group("Trash and version commands", {"trash", "log", "restore", "keep"});
   group("Quota, policy and snapshot commands", {"du", "quota", "policy", "snapshot"});
@@ -122,6 +122,7 @@ int run(int argc, char** argv) {
   addLocks(tool);
   addRemount(tool);
   addUmount(tool);
+  addSetAside(tool);
   addGiveUpDisk(tool);
   addNode(tool);
   addClasses(tool);

@@ -57,6 +57,16 @@ int give(const Where& where, const NodeRequest& asked, Order order) {
   return reportOrder(cluster.ask(request.send()), planOnly);
 }
 
+int resumeChains(const Where& where) {
+  ClusterClient cluster(where);
+  auto request = cluster.admin().orderRequest();
+  request.setOrder(Order::SERVE_ALONE);
+  auto answer = cluster.ask(request.send());
+  if (answer.getErr() == Errno::NO_ENT)  // it looks for a store with the number 0
+    failCommand(kExitFailed, "this name server is too old for that, and waits for no second store");
+  return reportOrder(answer, false);
+}
+
 }  // namespace
 
 std::set<NodeId> storesInUse(const View& view) {
@@ -129,6 +139,11 @@ void addNode(Tool& tool) {
   maintain->add_flag("--end", asked->back, "End the maintenance")->excludes(time);
   maintain->add_flag("--force", asked->force,
                      "Proceed even if files would be unavailable while it is down");
+
+  auto resume = node->add_subcommand(
+      "resume", "After a power failure, go on without waiting for a second store");
+  addClusterOptions(tool, resume, true)->add_flag("-y,--yes", "Accepted, but not required");
+  tool.setAction(resume, [&tool]() { return resumeChains(tool.where); });
 }
 
 }  // namespace dfs

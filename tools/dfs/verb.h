@@ -47,6 +47,7 @@ void addHealth(Tool& tool);
 void addWhere(Tool& tool);
 void addFsck(Tool& tool);
 void addLost(Tool& tool);
+void addSetAside(Tool& tool);
 void addTransfer(Tool& tool);
 void addFiles(Tool& tool);
 void addPast(Tool& tool);

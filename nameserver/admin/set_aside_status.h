@@ -1,0 +1,14 @@
+#pragma once
+// What status says of versions of blocks that may have been synced, and that their chains lack (C17, B14).
+//
+// Thread: the loop's. It reads a bounded number of records.
+
+#include "nameserver/cluster/cluster.h"
+
+namespace dfs {
+
+void addSetAsideHealth(Cluster& cluster, Kv& kv, Queries& queries,
+                       std::vector<HealthSentence>& all);
+// VERSIONS_SET_ASIDE, and the notice FILES_ROLLED_BACK. Both name the first files.
+
+}  // namespace dfs

@@ -1,0 +1,127 @@
+#include "storaged/replica/late_comparison.h"
+
+#include <algorithm>
+
+namespace dfs {
+namespace {
+
+constexpr uint32_t kComparedBlocksAtOnce = 512;
+constexpr uint32_t kComparisonsPerWarning = 60;
+
+}  // namespace
+
+bool mayHaveLostWrite(const ListedBlock& late, const ListedBlock* served, uint64_t resumedIn) {
+  if (served == nullptr) return true;
+  if (late.digest == served->digest && late.state.length == served->state.length) return false;
+  // A write since the chain resumed outranks the late replica, whatever it was built on.
+  return served->state.at.epoch >= resumedIn || !older(late.state.at, served->state.at);
+}
+
+LateComparison::LateComparison(const ReplicaParts& parts, SetAsideShelf& shelf, Sources sources)
+    : parts_(parts), shelf_(shelf), sources_(kj::mv(sources)) {
+  parts_.keeper.onInstall([this]() { viewChanged(); });
+}
+
+void LateComparison::viewChanged() {
+  for (auto chain : parts_.keeper.reconfigured()) {
+    if (pendingEpoch(chain) != 0 && running_.insert(chain).second) tasks_.add(run(chain));
+  }
+}
+
+uint64_t LateComparison::pendingEpoch(ChainId chain) const {
+  return parts_.keeper.compared().contains(chain) ? 0 : parts_.keeper.lateSince(chain);
+}
+
+Task<void> LateComparison::run(ChainId chain) {
+  for (uint32_t tries = 0; pendingEpoch(chain) != 0; ++tries) {
+    auto resumedIn = pendingEpoch(chain);
+    auto err = co_await compare(chain, resumedIn);
+    if (err == Errno::OK) {
+      parts_.keeper.markCompared(chain, resumedIn);
+      continue;
+    }
+    if (err != Errno::AGAIN && tries % kComparisonsPerWarning == 0)
+      KJ_LOG(WARNING, "replicas that differ after an outage cannot be set aside yet", chain, err);
+    co_await parts_.env.clock.timer().afterDelay(kj::SECONDS);
+  }
+  running_.erase(chain);
+}
+
+Task<Errno> LateComparison::compare(ChainId chain, uint64_t resumedIn) {
+  auto turn = co_await turn_.alone();
+  if (pendingEpoch(chain) != resumedIn) co_return Errno::AGAIN;
+  auto head = parts_.keeper.view().chain(chain)->head().orDefault(NodeId());
+  if (!head) co_return Errno::AGAIN;
+  auto ranges = co_await parts_.client.differences(head, chain, 0);
+  if (!ranges.ok()) co_return ranges.err();
+  for (auto range : *ranges) {
+    for (bool atEnd = false; !atEnd;) {
+      auto ours = co_await readBlockPage(parts_.env.clock, parts_.store, range,
+                                         kComparedBlocksAtOnce, Digests::WITH);
+      atEnd = ours.atEnd;
+      if (ours.blocks.empty()) break;
+      range.above = ours.blocks.rbegin()->first;
+      auto suspects = co_await suspectsIn(kj::mv(ours), head, resumedIn);
+      if (!suspects.ok()) co_return suspects.err();
+      auto err = co_await setAside(kj::mv(*suspects));
+      if (err != Errno::OK) co_return err;
+    }
+  }
+  co_return co_await shelf_.sync();
+}
+
+Task<Outcome<std::vector<BlockId>>> LateComparison::suspectsIn(BlockPage ours, NodeId other,
+                                                               uint64_t resumedIn) {
+  std::vector<BlockId> suspects;
+  BlockPage theirs;
+  for (const auto& entry : ours.blocks) {
+    auto block = entry.first;
+    if (!theirs.atEnd && (theirs.blocks.empty() || theirs.blocks.rbegin()->first < block)) {
+      auto page = co_await parts_.client.list(other, BlockId(block.value - 1));
+      if (!page.ok()) co_return page.err();
+      theirs = kj::mv(*page);
+    }
+    auto served = theirs.blocks.find(block);
+    if (mayHaveLostWrite(entry.second, served == theirs.blocks.end() ? nullptr : &served->second,
+                         resumedIn))
+      suspects.push_back(block);
+  }
+  co_return suspects;
+}
+
+Task<Errno> LateComparison::setAside(std::vector<BlockId> suspects) {
+  if (suspects.empty()) co_return Errno::OK;
+  auto used = co_await sources_.notFreed(kj::mv(suspects));
+  if (!used.ok()) co_return used.err();
+  for (auto block : *used) {
+    auto lock = co_await parts_.locks.shared(block);
+    auto stored = parts_.store.find(block).orDefault(StoredBlock());
+    if (stored.length == 0) continue;  // freed meanwhile
+    if (parts_.store.space().freeBytes < parts_.store.reserveBytes() + stored.length)
+      co_return Errno::NO_SPACE;
+    auto contents = co_await contentsOf(block, stored.length);
+    if (!contents.ok()) co_return contents.err();
+    SetAsideKey key{block, stored.at.epoch, stored.at.version};
+    auto err = co_await shelf_.put(key, kj::mv(*contents));
+    if (err != Errno::OK) co_return err;
+    KJ_LOG(INFO, "a replica that differs after an outage is set aside", block);
+  }
+  co_return Errno::OK;
+}
+
+Task<Outcome<SetAsideBytes>> LateComparison::contentsOf(BlockId block, uint32_t length) {
+  if (auto manifest = manifestOf(parts_.store, block))
+    co_return co_await sources_.readCold(kj::mv(*manifest));
+  SetAsideBytes contents{kj::heapArray<kj::byte>(length)};
+  for (uint32_t offset = 0; offset < length; offset += kReadBytesMax) {
+    auto bytes = std::min(kReadBytesMax, length - offset);
+    auto piece = co_await salvage(parts_.store, block, offset, bytes);
+    if (!piece.ok()) co_return piece.err();
+    if (piece->data.size() != bytes) co_return Errno::AGAIN;
+    std::ranges::copy(piece->data, &contents.data[offset]);
+    contents.lost |= lostIn(offset, piece->sums);
+  }
+  co_return kj::mv(contents);
+}
+
+}  // namespace dfs

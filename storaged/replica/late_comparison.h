@@ -1,0 +1,49 @@
+#pragma once
+// What a latecomer does before its replicas of a chain may be overwritten or deleted (C17): it
+// compares them with the chain's, and sets aside each that may have a write which the chain lacks.
+//
+// Thread: the loop's. Owner: Server. Invariants:
+//   1. At most one comparison runs for each chain. It changes no block.
+//   2. A chain is reported as compared only when all that was set aside is durable.
+
+#include "common/async/background_tasks.h"
+#include "storaged/block/manifest.h"
+#include "storaged/chain/set_aside_shelf.h"
+#include "storaged/replica/replica_parts.h"
+
+#include <set>
+
+namespace dfs {
+
+bool mayHaveLostWrite(const ListedBlock& late, const ListedBlock* served, uint64_t resumedIn);
+// served: the chain's replica; null: it has none. resumedIn: as Latecomer::epoch.
+
+class LateComparison final {
+ public:
+  struct Sources {
+    kj::Function<kj::Promise<Outcome<std::vector<BlockId>>>(std::vector<BlockId>)> notFreed;
+    // Those of the blocks that a file may still use. AGAIN.
+    kj::Function<kj::Promise<Outcome<SetAsideBytes>>(Manifest)> readCold;
+  };
+
+  LateComparison(const ReplicaParts& parts, SetAsideShelf& shelf, Sources sources);
+  KJ_DISALLOW_COPY(LateComparison);
+
+ private:
+  void viewChanged();
+  uint64_t pendingEpoch(ChainId chain) const;  // of the record that is yet to be answered; 0: none
+  Task<void> run(ChainId chain);
+  Task<Errno> compare(ChainId chain, uint64_t resumedIn);
+  Task<Outcome<std::vector<BlockId>>> suspectsIn(BlockPage ours, NodeId other, uint64_t resumedIn);
+  Task<Errno> setAside(std::vector<BlockId> suspects);
+  Task<Outcome<SetAsideBytes>> contentsOf(BlockId block, uint32_t length);
+
+  const ReplicaParts parts_;
+  SetAsideShelf& shelf_;
+  Sources sources_;
+  std::set<ChainId> running_;
+  FifoLock turn_;  // one chain at a time, which bounds the memory
+  BackgroundTasks tasks_{"the comparison of a chain has stopped"};
+};
+
+}  // namespace dfs

@@ -1,0 +1,64 @@
+#!/bin/bash
+# After a power failure the store that has lost synced writes returns alone, and is told to go on. The other one's versions are set aside
+# when it returns, and the commands of docs/operations.md list, extract and drop them.
+. "$(dirname "$0")/../lib.sh"
+up --stores 2 --mounts 1 --replicas 2
+mkdir "$M1/d"
+odd=$'odd\nname'
+head -c 9000000 /dev/urandom > "$ROOT/image"
+cp "$ROOT/image" "$M1/d/image"
+echo old > "$M1/d/$odd"
+echo untouched > "$M1/d/untouched"
+"$DFS" sync "$M1"
+dev kill store1
+cp -a "$ROOT/c/store1" "$ROOT/copy"
+dev start store1
+until_true 60 healthy || fail "not healthy before the power cut"
+cp "$ROOT/c/store1"/incarnation* "$ROOT/copy/" # so that the older disk is not noticed
+
+head -c 8192 /dev/urandom > "$ROOT/entry"
+for to in "$ROOT/image" "$M1/d/image"; do dd if="$ROOT/entry" of="$to" bs=8k seek=600 conv=notrunc,fsync status=none; done
+echo new 1<> "$M1/d/$odd"
+echo created > "$M1/created"
+"$DFS" sync "$M1"
+mapfile -t boot_ids < <(ask status --json | jq -r '.stores[] | "/run/dfs/\(.uuid).since"')
+mapfile -t pids < <(jq -r '.nameservers[], .stores[], .mounts[] | .pid' "$ROOT/c/cluster.json")
+kill -9 "${pids[@]}"
+rm "${boot_ids[@]}"
+rm -r "$ROOT/c/store1"
+mv "$ROOT/copy" "$ROOT/c/store1"
+
+say "one store waits for the other"
+each_name_server start
+dev start store1
+until_true 60 status_has 'dfs node resume' || fail "status does not name the command: $(ask status)"
+ends_with 0 'resume with one store' ask node resume
+ends_with 1 'no chain waits' ask node resume
+status_has STORE_UNCOMPARED || fail "nothing warns of the missing store: $(ask status)"
+ends_with 8 'may have the only copy' ask node remove store2 --yes
+
+say "the other one returns"
+dev start store2
+until_true 60 status_lacks 'STORE_\(UNCOMPARED\|SYNCING\|DOWN\)' || fail "it does not compare: $(ask status)"
+status_has 'VERSIONS_SET_ASIDE.*/d/image' || fail "status does not name the file: $(ask status)"
+listed() { ask set-aside ls --json "$@" | jq -c '[.entries[] | [.state, .store, .path, .offset]] | sort'; }
+[ "$(listed)" = '[["set-aside","store2","/created",0],["set-aside","store2","/d/image",4194304],["set-aside","store2","/d/odd\nname",0]]' ] ||
+  fail "listed: $(listed)"
+[ "$(ask set-aside ls | wc -l)" = 4 ] || fail "a name has broken the table: $(ask set-aside ls)"
+
+ask set-aside extract "$ROOT/versions"
+[ "$(stat -c %a "$ROOT/versions")" = 700 ] || fail "others may read the extracted files"
+cmp "$ROOT/image" "$ROOT/versions/store2/files/d/image" || fail "the extracted file is not the synced one"
+[ "$(cat "$ROOT/versions/store2/files/d/$odd" "$ROOT/versions/store2/files/created" | xargs)" = "new created" ] || fail "small files differ"
+ends_with 1 'exists' ask set-aside extract "$ROOT/versions"
+ask set-aside extract "$ROOT/blocks" --blocks --only /d/image
+cmp <(tail -c +4194305 "$ROOT/image" | head -c 4194304) "$ROOT"/blocks/store2/blocks/* || fail "the extracted block differs"
+
+ends_with 0 'nothing was changed' ask set-aside drop
+ends_with 2 'must begin with /' ask set-aside drop --yes --only ''
+ends_with 0 'dropped 2 versions' ask set-aside drop --yes --only /d
+[ "$(listed)" = '[["set-aside","store2","/created",0]]' ] || fail "left: $(listed)"
+ends_with 0 'dropped 1 version' ask set-aside drop --yes
+until_true 10 status_lacks VERSIONS_SET_ASIDE || fail "the warning stays: $(ask status)"
+ends_with 4 'no version is set aside' ask set-aside extract "$ROOT/nothing"
+[ -z "$(ls "$ROOT/c/store2/set-aside")" ] || fail "their space has not returned"
