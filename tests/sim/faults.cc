@@ -23,19 +23,24 @@ enum FaultKind : uint8_t {
   kDrain,
   kPartStores,
   kRot,
+  kCutSitePower,
+  kLyingDisk,
+  kFailStoreFlush,
+  kFailNameFlush,
   kFaultKinds
 };
-constexpr const char* kNames[] = {"kill-names", "power-names", "kill-store", "power-store",
-                                  "kill-all",   "power-all",   "cut-link",   "kill-client",
-                                  "cut-client", "slow-disk",   "full-disk",  "lose-answers",
-                                  "roll-back",  "lose-store",  "lose-disk",  "add-store",
-                                  "drain",      "part-stores", "rot"};
+constexpr const char* kNames[] = {
+    "kill-names", "power-names", "kill-store", "power-store", "kill-all",  "power-all",
+    "cut-link",   "kill-client", "cut-client", "slow-disk",   "full-disk", "lose-answers",
+    "roll-back",  "lose-store",  "lose-disk",  "add-store",   "drain",     "part-stores",
+    "rot",        "power-site",  "lying-disk", "store-flush", "name-flush"};
 constexpr uint32_t kSimStoresMax = 5, kSimStoresWithClassesMax = 7;
 constexpr uint64_t kSettledNs = 30'000'000'000;
 constexpr uint64_t kMovedOnNs = 4'000'000'000;  // until chains have gone on without a store
 
 bool hitsStores(uint64_t kind) {
-  return kind != kKillNames && kind != kCutNamesPower && kind != kKillClient && kind != kIsolateClient;
+  return kind != kKillNames && kind != kCutNamesPower && kind != kKillClient &&
+         kind != kIsolateClient && kind != kFailNameFlush;
 }
 
 }  // namespace
@@ -56,7 +61,7 @@ Faults::Faults(SimCluster& cluster, Workload& workload, Journal& journal, Target
 
 void Faults::expectSingleReplicas() {
   hasSingleReplicas_ = true;
-  for (auto kind : {kRollBack, kLoseDisk, kRot}) on_[kind] = false;
+  for (auto kind : {kRollBack, kLoseDisk, kRot, kLyingDisk}) on_[kind] = false;
 }
 
 std::string Faults::kinds() const {
@@ -188,6 +193,14 @@ void Faults::one() {
       return partStores();
     case kRot:
       return rot();
+    case kCutSitePower:
+      return cutSitePower();
+    case kLyingDisk:
+      return lieAndCutSitePower();
+    case kFailStoreFlush:
+      return failStoreFlush();
+    case kFailNameFlush:
+      return failNameFlush();
   }
 }
 

@@ -51,6 +51,15 @@ class Faults {
   void partStores();
   void rot();
 
+  // power_faults.cc
+  void cutSitePower();
+  void lieAndCutSitePower();
+  void returnInAnyOrder(uint64_t withinMs);
+  uint64_t outageMs();
+  void failStoreFlush();
+  void failNameFlush();
+  void findDamage(uint32_t i);
+
   // group_faults.cc
   void chooseGroupFaults();
   std::string groupKinds() const;

@@ -34,6 +34,7 @@ SimShape shapeOf(SimRandom& random, uint32_t nameservers) {
   shape.delaysNames = random.chance(50);
   shape.readAheadPieceBytes = 2 * kUnitBytes;  // the workloads' files are small
   shape.replaceAfterMs = 5'000;
+  shape.watchesLastCopies = true;
   shape.nameservers = nameservers;
   shape.shortLog = nameservers > 1 && random.chance(70);
   return shape;
@@ -163,6 +164,7 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
     });
   }
   KJ_IF_MAYBE(e, failure) journal.fail(kj::str("thrown: ", *e).cStr());
+  for (auto& violation : cluster.lastCopies.violations()) journal.fail(violation);
   for (auto& end : cluster.unexpectedEnds) journal.fail(end);
   result.failures = journal.failures();
   result.lines = journal.lines();

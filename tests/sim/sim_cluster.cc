@@ -122,6 +122,7 @@ void SimCluster::startName(uint32_t i) {
   o.blockBytes = shape_.blockBytes;
   o.delaysNames = shape_.delaysNames;
   o.replaceAfterMs = shape_.replaceAfterMs;
+  o.resumeAfterMs = shape_.resumeAfterMs;
   o.keepGraceSec = 2;  // so that thinning happens within a run, and blocks are freed
   o.log.reserveBytes = 1 << 20;
   if (shape_.shortLog) {
@@ -240,7 +241,15 @@ void SimCluster::startStore(uint32_t i) {
   o.nameserver = {nameAddress(i % shape_.nameservers)};
   o.scrubSec = shape_.scrubSec;
   if (configureStore) configureStore(o);
-  s.server = kj::heap<StorageServer>(s.process->env, o);
+  auto seam = diskStore();
+  if (shape_.watchesLastCopies) {
+    seam.open = [this, i](Env& env) {
+      return openBlockStore(env).then([this, i](kj::Own<BlockStore> opened) {
+        return watchStore(kj::mv(opened), i, lastCopies);
+      });
+    };
+  }
+  s.server = kj::heap<StorageServer>(s.process->env, o, kj::mv(seam));
   watch(s, storeName(i));
 }
 
@@ -333,6 +342,7 @@ uint32_t SimCluster::addStore() {
 
 void SimCluster::loseDisk(uint32_t i) {
   powerCutStore(i);
+  lastCopies.diskLost(i);
   world.machine(storeName(i)).disk.putBack(world.machine("new disk").disk.copy());
 }
 
@@ -505,6 +515,13 @@ std::string SimCluster::stripeTrouble() {
   return "";
 }
 
+std::string SimCluster::latecomerTrouble() {
+  for (const auto& [id, chain] : member(leader().value())->leader()->cluster->view().chains) {
+    if (!chain.latecomers.empty()) return "chain " + std::to_string(id.value) + " has latecomers";
+  }
+  return "";
+}
+
 std::string SimCluster::trouble() {
   if (auto why = groupTrouble(); !why.empty()) return why;
   for (auto& c : clients_) {
@@ -530,7 +547,8 @@ std::string SimCluster::trouble() {
         return "chain " + std::to_string(id.value) + " is not whole";
       }
     }
-    return stripeTrouble();
+    auto why = stripeTrouble();
+    return why.empty() ? latecomerTrouble() : why;
   }
   return "the name server does not answer";
 }

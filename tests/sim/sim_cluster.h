@@ -12,6 +12,7 @@
 #include "nameserver/server.h"
 #include "storaged/server.h"
 #include "tests/sim/kernel_model.h"
+#include "tests/sim/last_copy_oracle.h"
 #include "tests/sim/sim_operator.h"
 #include "tests/sim/world/world.h"
 
@@ -42,6 +43,8 @@ struct SimShape {
   std::vector<StorageClass> classes = {};  // of each store in turn, repeated as needed; none: not known
   uint32_t storesPerHost = 1;  // consecutive ones report the same host, but fail on their own
   uint64_t ssdDiskBytes = 0;   // 0: storeDiskBytes
+  uint64_t resumeAfterMs = ClusterOptions().resumeAfterMs;
+  bool watchesLastCopies = false;
 };
 
 struct PlacedBlock {
@@ -159,6 +162,7 @@ class SimCluster {
   std::vector<std::string> unexpectedEnds;
   SimWorld world;
   SimOperator commands{*this};
+  LastCopyOracle lastCopies{*this};  // if the shape asks for it
 
  private:
   template <typename S> struct Daemon {
@@ -175,6 +179,7 @@ class SimCluster {
   void tend();
   std::string groupTrouble();
   std::string stripeTrouble();
+  std::string latecomerTrouble();  // REQUIRES: a leader
   void sizeDisk(uint32_t store);
 
   SimShape shape_;

@@ -1,0 +1,349 @@
+// A site loses power, one disk has dropped what it had confirmed, and the machines return one by one (C17).
+
+#include "tests/sim/history.h"
+
+#include <rpc-schema/storage.capnp.h>
+
+namespace dfs {
+namespace {
+
+using Order = schema::Admin::Order;
+
+struct LateStoreHistory : History {
+  explicit LateStoreHistory(uint32_t stores = 2, uint8_t replicas = 2, uint32_t nameServers = 1)
+      : History({.stores = stores,
+                 .replicas = replicas,
+                 .replaceAfterMs = 5'000,
+                 .nameservers = nameServers,
+                 .resumeAfterMs = kResumeAfterMs,
+                 .watchesLastCopies = true}) {
+    ledger = saveAs("ledger", "old!");
+    auto holders = blocksOf(ledger)[0].stores;
+    faulty = holders.front();
+    sound = holders.back();
+  }
+  ~LateStoreHistory() noexcept(false) {
+    EXPECT_EQ(lastCopies.violations(), std::vector<std::string>());
+  }
+  KJ_DISALLOW_COPY(LateStoreHistory);
+
+  InodeId saveAs(const char* name, const std::string& text) {
+    auto made = makeWritten(name, text);
+    EXPECT_EQ(get(vfs(0).fsync(made.attr.ino, false)), Errno::OK);
+    EXPECT_EQ(get(vfs(0).release(made.opened.handle)), Errno::OK);
+    return made.attr.ino;
+  }
+  void overwrite(const char* name, const std::string& text) {
+    auto handle = open(0, name);
+    EXPECT_EQ(write(0, handle, text), Errno::OK);
+    EXPECT_EQ(get(vfs(0).fsync(get(vfs(0).lookup(kRootInode, name))->ino, false)), Errno::OK);
+    EXPECT_EQ(get(vfs(0).release(handle)), Errno::OK);
+  }
+  void losePowerAfter(const std::function<void()>& syncedWork) {
+    // The faulty disk drops all of it.
+    auto& disk = machineOf(storeName(faulty)).disk;
+    auto before = disk.copy();
+    syncedWork();
+    powerCutAll();
+    disk.putBack(before);
+  }
+  void startAllBut(uint32_t late) {
+    startNames();
+    for (uint32_t i = 0; i < stores(); ++i) {
+      if (i != late) startStore(i);
+    }
+    for (uint32_t i = 0; i < clients(); ++i) startClient(i);
+  }
+  void loseOverwriteAndResume() {
+    losePowerAfter([this]() { overwrite("ledger", "new!"); });
+    startAllBut(sound);
+    pass(20'000);
+    ASSERT_EQ(get<Errno>(commands.resume()), Errno::OK);
+  }
+
+  std::string sentence(const char* code) {
+    auto report = nlohmann::json::parse(get<std::string>(status()));
+    for (auto& one : report["health"]["issues"]) {
+      if (one["code"] == code) return one.dump();
+    }
+    return "";
+  }
+  bool says(const char* code, const std::string& part = "{") {
+    return sentence(code).find(part) != std::string::npos;
+  }
+  std::string contents(const char* name) { return read(1, open(1, name)); }
+
+  template <typename Ask> auto askSound(Ask ask) {
+    auto connection = get<kj::Own<Connection>>(dialTo(storeName(sound) + ":7401"));
+    return ask(
+        connection->bootstrap().castAs<schema::StoreDoor>().adminRequest().send().getAdmin());
+  }
+  template <typename T> capnp::Response<T> answer(capnp::RemotePromise<T> call) {
+    return promptly<capnp::Response<T>>(10'000, kj::mv(call)).value();
+  }
+  std::multiset<std::string> setAside() {
+    return askSound([this](schema::StoreAdmin::Client admin) {
+      std::multiset<std::string> texts;
+      auto listed = answer(admin.setAsideRequest().send());
+      for (auto version : listed.getVersions()) {
+        auto request = admin.readSetAsideRequest();
+        request.setVersion(version);
+        request.setBytes(100);
+        auto got = answer(request.send());
+        texts.emplace(got.getData().asChars().begin(), got.getData().size());
+      }
+      return texts;
+    });
+  }
+  Errno dropSetAside() {
+    return askSound([this](schema::StoreAdmin::Client admin) {
+      auto listed = answer(admin.setAsideRequest().send());
+      auto request = admin.dropSetAsideRequest();
+      request.setVersions(listed.getVersions());
+      return answer(request.send()).getErr();
+    });
+  }
+  void returnOfSound() {
+    startStore(sound);
+    ASSERT_TRUE(waitHealthy(60'000)) << trouble();
+    pass(1'500);
+    EXPECT_FALSE(says("STORE_UNCOMPARED"));
+  }
+
+  static constexpr uint64_t kResumeAfterMs = 90'000;
+  InodeId ledger;
+  uint32_t faulty = 0, sound = 0;
+};
+
+using Texts = std::multiset<std::string>;
+
+TEST(LateStores, AChainWaitsForASecondMemberAndTakesItsSyncedWrite) {
+  for (uint32_t stores : {2, 3}) {
+    LateStoreHistory c(stores);
+    c.losePowerAfter([&]() { c.overwrite("ledger", "new!"); });
+    c.startAllBut(c.sound);
+    c.pass(60'000);
+    EXPECT_TRUE(c.says("CHAINS_WAITING", "`dfs node resume`")) << c.sentence("CHAINS_WAITING");
+    EXPECT_TRUE(c.says("CHAINS_WAITING", c.storeName(c.sound)));
+    c.returnOfSound();
+    EXPECT_EQ(c.setAside(), Texts());
+    c.killStore(c.sound);
+    EXPECT_EQ(c.contents("ledger"), "new!");
+  }
+}
+
+TEST(LateStores, AMemberThatKeptItsMemoryOrStoppedCleanlyServesAtOnce) {
+  for (bool isClean : {false, true}) {
+    LateStoreHistory c;
+    c.killNames();
+    isClean ? c.stopStore(0) : c.killStore(0);
+    if (isClean) c.powerCutStore(0);
+    c.powerCutStore(1);
+    c.startAllBut(1);
+    c.pass(20'000);
+    EXPECT_FALSE(c.says("CHAINS_WAITING"));
+    EXPECT_FALSE(c.says("STORE_UNCOMPARED"));
+    EXPECT_EQ(c.contents("ledger"), "old!");
+  }
+}
+
+TEST(LateStores, TwoOfThreeMembersSuffice) {
+  LateStoreHistory c(3, 3);
+  c.losePowerAfter([&]() { c.overwrite("ledger", "new!"); });
+  c.startAllBut(c.sound);
+  c.pass(20'000);
+  EXPECT_FALSE(c.says("STORE_UNCOMPARED"));
+  EXPECT_EQ(c.contents("ledger"), "new!");
+}
+
+TEST(LateStores, ASecondMemberThatLeavesBeforeTheComparisonIsWaitedForAgain) {
+  LateStoreHistory c;
+  c.losePowerAfter([&]() { c.overwrite("ledger", "new!"); });
+  c.world.network.cut(c.storeName(c.sound), c.storeName(c.faulty));
+  c.world.network.cut(c.storeName(c.faulty), c.storeName(c.sound));
+  c.startAll();
+  c.pass(2'000);
+  c.powerCutStore(c.sound);
+  c.world.network.healAll();
+  c.pass(30'000);
+  c.returnOfSound();
+  EXPECT_EQ(c.contents("ledger"), "new!");
+}
+
+TEST(LateStores, AfterTheWaitOneServesAloneAndTheLatecomersVersionIsSetAside) {
+  LateStoreHistory c(2, 2, 3);
+  c.losePowerAfter([&]() { c.overwrite("ledger", "new!"); });
+  c.startAllBut(c.sound);
+  c.pass(LateStoreHistory::kResumeAfterMs);
+  EXPECT_TRUE(c.says("CHAINS_WAITING"));
+  c.pass(25'000);
+  EXPECT_FALSE(c.says("CHAINS_WAITING"));
+  EXPECT_EQ(c.contents("ledger"), "old!");
+
+  // The record outlasts the leader, and another power failure.
+  c.powerCutAll();
+  c.startAllBut(c.sound);
+  c.pass(25'000);
+  EXPECT_TRUE(c.says("STORE_UNCOMPARED", "dfs give-up-disk " + c.storeName(c.sound)));
+  c.returnOfSound();
+  EXPECT_TRUE(c.says("VERSIONS_SET_ASIDE", " /ledger"));
+  EXPECT_EQ(c.contents("ledger"), "old!");
+  c.restartAfterPowerCut();
+  EXPECT_EQ(c.setAside(), Texts{"new!"});
+
+  EXPECT_EQ(c.dropSetAside(), Errno::OK);
+  c.restartAfterPowerCut();
+  c.pass(1'500);
+  EXPECT_EQ(c.setAside(), Texts());
+  EXPECT_FALSE(c.says("VERSIONS_SET_ASIDE"));
+}
+
+TEST(LateStores, ALatecomerThatWasReplacedComparesBeforeItDeletes) {
+  LateStoreHistory c(3);
+  c.loseOverwriteAndResume();
+  auto block = c.blocksOf(c.ledger)[0].block;
+  ASSERT_TRUE(c.passUntil([&]() { return c.storesWith(block).size() == 2; }, 60'000));
+  c.pass(20'000);
+  EXPECT_TRUE(c.says("STORE_UNCOMPARED"));
+  c.returnOfSound();
+  c.pass(15'000);
+  EXPECT_EQ(c.setAside(), Texts{"new!"});
+  EXPECT_EQ(c.get<Errno>(c.commands.order(c.sound, Order::REMOVE)), Errno::BUSY);
+  EXPECT_EQ(c.fsck(), std::vector<std::string>());
+}
+
+TEST(LateStores, OnlyWhatMayHaveALostWriteIsSetAside) {
+  LateStoreHistory c;
+  c.saveAs("untouched", "same");
+  c.saveAs("rewritten", "rewritten 1");
+  c.saveAs("removed", "removed 1");
+  c.losePowerAfter([&]() {
+    c.saveAs("created", "created");
+    c.overwrite("rewritten", "rewritten 2");
+    c.overwrite("removed", "removed 2");
+  });
+  c.startAllBut(c.sound);
+  c.pass(20'000);
+  ASSERT_EQ(c.get<Errno>(c.commands.resume()), Errno::OK);
+  // These outrank the latecomer's version, but were not built on it.
+  for (auto* text : {"rewritten 3", "rewritten 4"}) c.overwrite("rewritten", text);
+  c.saveAs("later", "later");
+  EXPECT_EQ(c.get(c.vfs(0).unlink(kRootInode, "removed", {})), Errno::OK);
+  c.pass(8'000);
+  c.returnOfSound();
+  EXPECT_EQ(c.setAside(), (Texts{"created", "rewritten 2"}));
+  EXPECT_EQ(c.contents("rewritten"), "rewritten 4");
+}
+
+TEST(LateStores, NoTrimRaisesABlockAboveTheLatecomersWrite) {
+  LateStoreHistory c;
+  auto ino = c.saveAs("long", std::string(40'000, 'a'));
+  c.losePowerAfter([&]() { c.overwrite("long", std::string(100, 'b')); });
+  c.startAllBut(c.sound);
+  c.pass(20'000);
+  ASSERT_EQ(c.get<Errno>(c.commands.resume()), Errno::OK);
+  for (uint64_t size : {20'000, 100}) {
+    ASSERT_TRUE(
+        c.get(c.vfs(0).setattr(ino, {.size = true, .to = {.size = size}}, nullptr, {})).ok());
+    c.pass(25'000);
+  }
+  c.returnOfSound();
+  EXPECT_EQ(c.setAside(), Texts{std::string(100, 'b')});
+  EXPECT_EQ(c.fsck(), std::vector<std::string>());  // the trim follows
+}
+
+TEST(LateStores, ALatecomerWithoutRoomKeepsItsReplicas) {
+  LateStoreHistory c;
+  c.loseOverwriteAndResume();
+  auto& disk = c.machineOf(c.storeName(c.sound)).disk;
+  disk.setCapacity(disk.usedBytes() + (8 << 20));
+  c.startStore(c.sound);
+  c.pass(20'000);
+  EXPECT_TRUE(c.says("STORE_UNCOMPARED", "free space"));
+  disk.setCapacity(c.shape().storeDiskBytes);
+  c.returnOfSound();
+  EXPECT_EQ(c.setAside(), Texts{"new!"});
+}
+
+TEST(LateStores, MoreVersionsThanAReportNamesAreAllKept) {
+  constexpr size_t kFiles = 70;
+  LateStoreHistory c;
+  c.losePowerAfter([&]() {
+    for (size_t i = 0; i < kFiles; ++i) c.save(0, "file" + std::to_string(i));
+  });
+  c.startAllBut(c.sound);
+  c.pass(20'000);
+  ASSERT_EQ(c.get<Errno>(c.commands.resume()), Errno::OK);
+  c.returnOfSound();
+  EXPECT_EQ(c.setAside().size(), kFiles);
+  EXPECT_TRUE(c.says("VERSIONS_SET_ASIDE", "70 blocks"));
+  EXPECT_TRUE(c.says("VERSIONS_SET_ASIDE", "perhaps others"));
+}
+
+TEST(LateStores, OnlyAnAdministratorGivesUpALatecomer) {
+  for (auto order : {Order::GIVE_UP_DISK, Order::REMOVE}) {
+    LateStoreHistory c(3);
+    c.loseOverwriteAndResume();
+    c.pass(30'000);
+    EXPECT_EQ(c.get<Errno>(c.commands.order(c.sound, Order::REMOVE)), Errno::BUSY);
+    EXPECT_TRUE(c.says("STORE_UNCOMPARED"));
+    EXPECT_EQ(c.get<Errno>(c.commands.order(c.sound, order, 0, true)), Errno::OK);
+    EXPECT_FALSE(c.says("STORE_UNCOMPARED"));
+    EXPECT_EQ(c.get<Errno>(c.commands.resume()), Errno::INVAL);
+  }
+}
+
+TEST(LateStores, ADiskThatIsDeclaredLostIsNotWaitedFor) {
+  for (bool isReplaced : {false, true}) {
+    LateStoreHistory c;
+    c.powerCutAll();
+    c.startAllBut(1);
+    c.pass(20'000);
+    if (isReplaced) {
+      c.loseDisk(1);
+      c.startStore(1);
+    } else {
+      EXPECT_EQ(c.get<Errno>(c.commands.giveUpDisk("store2")), Errno::OK);
+    }
+    c.pass(5'000);
+    EXPECT_FALSE(c.says("CHAINS_WAITING"));
+    EXPECT_FALSE(c.says("STORE_UNCOMPARED"));
+    EXPECT_EQ(c.contents("ledger"), "old!");
+  }
+}
+
+TEST(LateStores, AStoreThatUndoesADamagedLastWriteNamesTheFileUnlessAnotherHasIt) {
+  for (uint8_t replicas : {1, 2}) {
+    LateStoreHistory c(replicas, replicas);
+    c.restartAfterPowerCut();
+    c.overwrite("ledger", "new bytes of the ledger");
+    c.powerCutAll();
+    auto& disk = c.machineOf("store1").disk;
+    for (auto& path : disk.files()) {
+      auto bytes = disk.contents(path);
+      auto at = std::string_view(bytes.asChars().begin(), bytes.size()).find("new bytes of");
+      if (at != std::string_view::npos) disk.flipBit(path, at, 1);
+    }
+    c.startAll();
+    ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+    c.pass(1'500);
+    EXPECT_EQ(c.contents("ledger"), replicas == 1 ? "old!" : "new bytes of the ledger");
+    EXPECT_EQ(c.says("FILES_ROLLED_BACK", " /ledger"), replicas == 1);
+    EXPECT_EQ(c.dropSetAside(), Errno::OK);
+    c.pass(1'500);
+    EXPECT_FALSE(c.says("FILES_ROLLED_BACK"));
+  }
+}
+
+TEST(LastCopyOracle, NoticesWhenTheOnlyCopyOfASyncedWriteGoes) {
+  History c({.replicas = 2, .watchesLastCopies = true});
+  c.save(0, "file");
+  auto block = c.blocksOf(c.get(c.vfs(0).lookup(kRootInode, "file"))->ino)[0].block;
+  for (uint32_t i = 0; i < 2; ++i) {
+    EXPECT_EQ(c.get(c.store(i).store().erase(block)), Errno::OK);
+    EXPECT_EQ(c.lastCopies.violations().size(), i);
+  }
+}
+
+}  // namespace
+}  // namespace dfs
