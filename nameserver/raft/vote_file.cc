@@ -105,7 +105,9 @@ Task<void> VoteFile::writeSlot(uint64_t sequence, Ballast* ballast) {
 
 Task<void> refuseLogWithoutVote(Disk& disk) {
   auto listed = co_await disk.list(kLogDirectory);
-  if (!listed.ok() || listed->size() == 0) co_return;
+  if (listed.err() == Errno::NO_ENT) co_return;
+  KJ_REQUIRE(listed.ok(), "cannot list the log's directory", nameOf(listed.err()));
+  if (listed->size() == 0) co_return;
   throwDamaged("the log",
                "it has no file of term and vote beside it: that was lost, or --create did "
                "not finish. Nothing was changed");

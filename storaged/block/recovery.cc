@@ -202,6 +202,10 @@ Task<void> Recovery::redo(Intent& intent) {
   }
   addUnits(intent);
   for (auto& [slot, units] : intent.record.layout.slots) parts_.segments.markDirty(slot);
+  // A power cut may take a new file whose units the log has, too. That is no damage.
+  auto written = intent.record.layout.only(intent.written);
+  if (parts_.writeBack.find(written).size() == intent.written.count()) co_return;
+  for (const auto& entry : written.slots) parts_.segments.expectFileOf(entry.first);
 }
 
 Task<void> Recovery::replay() {

@@ -57,15 +57,13 @@ class Segments {
   void makeDoWithFewerFiles();  // for a minute: the process has run out of descriptors
 
   void expectFilesBelow(uint64_t slot);  // of its kind: the durable index says that they were used
+  void expectFileOf(uint64_t slot) { expected_.insert(segmentOf(slot)); }
   Task<void> checkExpectedFiles();       // finds the damaged ones, which nobody may read for long
   bool isUnusable(uint64_t slot) const { return unusable_.contains(segmentOf(slot)); }
   bool isOpen(uint64_t slot) { return alreadyOpen(segmentOf(slot)).get() != nullptr; }
   Task<void> tryToOpen(uint64_t slot);  // afterwards isUnusable() is up to date
 
-  void markDirty(uint64_t slot) {
-    dirty_.insert(segmentOf(slot));
-    expected_.insert(segmentOf(slot));
-  }
+  void markDirty(uint64_t slot) { dirty_.insert(segmentOf(slot)); }
   // At a start: a killed process has written there, and nobody knows whether it was synced.
   kj::Promise<Errno> sync() { return syncs_.next(); }
   // Everything whose write() or allocate() has resolved is on the disk.

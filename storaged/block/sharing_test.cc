@@ -192,6 +192,21 @@ TEST(SumSlots, R5OverwritesAndStartsGoOnWithoutRoomForChecksums) {
   disk.onStep(nullptr);
 }
 
+TEST(Segments, B15APowerCutIsNoDamage) {
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    World w(seed);
+    for (uint64_t n = 1; n <= 4; ++n) {  // each in a new file
+      BlockId block(kBlock.chain(), n);
+      ASSERT_EQ(w.apply(block, 1, 0, std::string(size_t{1000} << 2 * n, 'a')), Errno::OK);
+      if (w.sim.random.chance(70)) ASSERT_EQ(w.sync(), Errno::OK);
+      w.powerCut();
+      w.open();
+      w.sim.pass(100);
+      EXPECT_EQ(w.store->condition().damagedSegments, 0U) << seed << " " << n;
+    }
+  }
+}
+
 TEST(Segments, ClosedFilesAreOpenedAgain) {
   World w(1);
   {
