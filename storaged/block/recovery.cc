@@ -1,6 +1,6 @@
 #include "storaged/block/recovery.h"
 
-#include "storaged/block/legacy_replay.h"
+#include "storaged/block/legacy/legacy_replay.h"
 #include "storaged/block/rollbacks.h"
 
 #include <kj/vector.h>

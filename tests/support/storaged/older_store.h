@@ -1,7 +1,7 @@
 #pragma once
 // A store that was closed in format 3, and gets the log and the segment that an older release leaves at a power cut.
 
-#include "storaged/block/legacy_replay.h"
+#include "storaged/block/legacy/legacy_replay.h"
 #include "tests/support/storaged/test_store.h"
 
 namespace dfs::store_test {

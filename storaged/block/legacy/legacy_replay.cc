@@ -1,4 +1,4 @@
-#include "storaged/block/legacy_replay.h"
+#include "storaged/block/legacy/legacy_replay.h"
 
 #include "common/base/checksum.h"
 

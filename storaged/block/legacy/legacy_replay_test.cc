@@ -1,6 +1,6 @@
 // Method: a store that was closed in format 3 gets the log and the segment that an older release leaves at a power cut.
 
-#include "storaged/block/legacy_replay.h"
+#include "storaged/block/legacy/legacy_replay.h"
 
 #include "tests/support/storaged/older_store.h"
 
