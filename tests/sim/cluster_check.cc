@@ -177,7 +177,7 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
   std::set<uint64_t> lying;
   for (uint32_t i = 0; i < cluster.stores(); ++i) {
     if (!cluster.storeRuns(i)) continue;
-    auto& blocks = cluster.store(i).store();
+    auto& blocks = unwatched(cluster.store(i).store());
     for (auto block : blocks.list(BlockId(), UINT32_MAX)) {
       if (!isFragmentKey(block)) lying.insert(block.value);
     }

@@ -66,5 +66,6 @@ class LastCopyOracle {
 };
 
 kj::Own<BlockStore> watchStore(kj::Own<BlockStore> blocks, uint32_t store, LastCopyOracle& oracle);
+BlockStore& unwatched(BlockStore& blocks);  // the one inside, if it is watched
 
 }  // namespace dfs

@@ -157,7 +157,6 @@ class SimCluster {
 
   void expectLostWrites() { lostWritesExpected_ = true; }
   // Unsynced ones. The units that later writes mark as lost (B5) are no trouble from now on.
-  std::set<InodeId> damagedFiles;  // by such a loss, and never written again: they may lack whole blocks
   void expectEnds(bool on) { endsExpected_ = on; }
   std::vector<std::string> unexpectedEnds;
   SimWorld world;

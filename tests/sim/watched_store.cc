@@ -54,6 +54,8 @@ class WatchedStore final : public BlockStore {
     oracle.opened(store, *inner_);
   }
 
+  BlockStore& inner() { return *inner_; }
+
   kj::Promise<Errno> apply(BlockWrite write) override {
     auto block = write.block;
     watch_.oracle.updating(watch_.store, block, write.at);
@@ -67,8 +69,8 @@ class WatchedStore final : public BlockStore {
                                                       InstallOptions options) override {
     using Opened = Outcome<kj::Own<BlockInstall>>;
     return inner_->install(block, length, kj::mv(options)).then([this, block](Opened opened) {
-      if (opened.ok()) *opened = kj::heap<WatchedInstall>(kj::mv(*opened), block, watch_);
-      return opened;
+      if (!opened.ok()) return opened;
+      return Opened(kj::heap<WatchedInstall>(kj::mv(*opened), block, watch_));
     });
   }
   kj::Promise<Errno> erase(BlockId block) override {
@@ -155,6 +157,11 @@ class WatchedStore final : public BlockStore {
 
 kj::Own<BlockStore> watchStore(kj::Own<BlockStore> blocks, uint32_t store, LastCopyOracle& oracle) {
   return kj::heap<WatchedStore>(kj::mv(blocks), store, oracle);
+}
+
+BlockStore& unwatched(BlockStore& blocks) {
+  auto* watched = dynamic_cast<WatchedStore*>(&blocks);
+  return watched == nullptr ? blocks : watched->inner();
 }
 
 }  // namespace dfs

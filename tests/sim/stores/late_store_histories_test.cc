@@ -63,8 +63,10 @@ struct LateStoreHistory : History {
 
   std::string sentence(const char* code) {
     auto report = nlohmann::json::parse(get<std::string>(status()));
-    for (auto& one : report["health"]["issues"]) {
-      if (one["code"] == code) return one.dump();
+    for (const auto* kind : {"issues", "notices"}) {
+      for (auto& one : report["health"][kind]) {
+        if (one["code"] == code) return one.dump();
+      }
     }
     return "";
   }
@@ -256,7 +258,7 @@ TEST(LateStores, ALatecomerWithoutRoomKeepsItsReplicas) {
   LateStoreHistory c;
   c.loseOverwriteAndResume();
   auto& disk = c.machineOf(c.storeName(c.sound)).disk;
-  disk.setCapacity(disk.usedBytes() + (8 << 20));
+  disk.setCapacity(disk.usedBytes() + (1 << 20));
   c.startStore(c.sound);
   c.pass(20'000);
   EXPECT_TRUE(c.says("STORE_UNCOMPARED", "free space"));
@@ -316,18 +318,18 @@ TEST(LateStores, AStoreThatUndoesADamagedLastWriteNamesTheFileUnlessAnotherHasIt
   for (uint8_t replicas : {1, 2}) {
     LateStoreHistory c(replicas, replicas);
     c.restartAfterPowerCut();
-    c.overwrite("ledger", "new bytes of the ledger");
+    c.overwrite("ledger", "NEW!");
     c.powerCutAll();
     auto& disk = c.machineOf("store1").disk;
     for (auto& path : disk.files()) {
       auto bytes = disk.contents(path);
-      auto at = std::string_view(bytes.asChars().begin(), bytes.size()).find("new bytes of");
+      auto at = std::string_view(bytes.asChars().begin(), bytes.size()).find("NEW!");
       if (at != std::string_view::npos) disk.flipBit(path, at, 1);
     }
     c.startAll();
     ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
     c.pass(1'500);
-    EXPECT_EQ(c.contents("ledger"), replicas == 1 ? "old!" : "new bytes of the ledger");
+    EXPECT_EQ(c.contents("ledger"), replicas == 1 ? "old!" : "NEW!");
     EXPECT_EQ(c.says("FILES_ROLLED_BACK", " /ledger"), replicas == 1);
     EXPECT_EQ(c.dropSetAside(), Errno::OK);
     c.pass(1'500);
