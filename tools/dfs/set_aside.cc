@@ -19,7 +19,7 @@ struct SetAsideOptions {
   bool json = false, yes = false, blocks = false;
 };
 
-void printVersions(const SetAsideSurvey& survey, bool json) {
+void printSetAside(const SetAsideSurvey& survey, bool json) {
   JsonList list;
   if (!json && !survey.stores.empty())
     std::cout << "STATE        STORE               OFFSET  PATH\n";
@@ -51,14 +51,14 @@ int sayWhatIsUnknown(const SetAsideSurvey& survey) {
   return survey.silent.empty() ? kExitOk : kExitPartial;
 }
 
-int listVersions(const Where& where, const SetAsideOptions& options) {
+int listSetAside(const Where& where, const SetAsideOptions& options) {
   ClusterClient cluster(where);
   auto survey = surveySetAside(cluster, options.only);
-  printVersions(survey, options.json);
+  printSetAside(survey, options.json);
   return sayWhatIsUnknown(survey);
 }
 
-int extractVersions(const Where& where, const SetAsideOptions& options) {
+int extractSurveyed(const Where& where, const SetAsideOptions& options) {
   SetAsideSurvey survey;
   {
     // It ends before the extraction makes its own event loop.
@@ -87,10 +87,10 @@ void dropAt(ClusterClient& cluster, const StoreVersions& of) {
   }
 }
 
-int dropVersions(const Where& where, const SetAsideOptions& options) {
+int dropSetAside(const Where& where, const SetAsideOptions& options) {
   ClusterClient cluster(where);
   auto survey = surveySetAside(cluster, options.only);
-  printVersions(survey, false);
+  printSetAside(survey, false);
   auto code = sayWhatIsUnknown(survey);
   if (survey.stores.empty()) return code;
   if (!options.yes && !isOnTerminal()) {
@@ -127,14 +127,14 @@ void addSetAside(Tool& tool) {
     tool.setAction(verb, [&tool, options, run]() { return run(tool.where, *options); });
     return verb;
   };
-  add("ls", "List the files of which another version may have been synced", listVersions)
+  add("ls", "List the files of which another version may have been synced", listSetAside)
       ->add_flag("--json", options->json, "Print JSON");
   auto extract =
       add("extract", "Write the files, with the set-aside bytes in them, to a local directory",
-          extractVersions);
+          extractSurveyed);
   extract->add_option("dir", options->directory, "A new directory")->type_name("DIR")->required();
   extract->add_flag("--blocks", options->blocks, "Write only the blocks, not the whole files");
-  add("drop", "Delete the set-aside versions, and end what status says of them", dropVersions)
+  add("drop", "Delete the set-aside versions, and end what status says of them", dropSetAside)
       ->add_flag("-y,--yes", options->yes, "Proceed; without this it asks, or only shows the plan");
 }
 
