@@ -195,7 +195,10 @@ Task<void> StorageServer::Impl::assemble() {
   co_await bad->load();
   co_await cold->fragments.load();
   scrub = kj::heap<Scrub>(env, *store, *locks, *bad, pace, backups, options.scrubSec);
-  strays = kj::heap<Strays>(env, keeper, *store, *locks);
+  strays = kj::heap<Strays>(env, keeper, *store, *locks,
+                            [this](ChainId id, std::vector<BlockId> blocks) {
+                              return client->badAtAllServing(id, kj::mv(blocks));
+                            });
   links = kj::heap<Links>(env, keeper, *peers, options.interfaceBytes);
   parts = kj::heap<AccessParts>(AccessParts{env, keeper, *store, *replication, *cold, *locks,
                                             admission, counts, *bad, *scrub, *strays, backups});

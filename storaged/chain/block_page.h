@@ -22,6 +22,7 @@ inline IdRange idsOf(ChainId chain) {
 struct ListedBlock {
   StoredBlock state;
   uint64_t digest = 0;
+  bool isBad = false;  // known to fail its checksums; only from ReplicaClient::list()
 };
 
 struct BlockPage {

@@ -1,5 +1,7 @@
 #include "storaged/chain/strays.h"
 
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -22,11 +24,13 @@ Task<std::vector<ChainId>> chainsOn(BlockStore& store, IdRange range) {
   co_return chains;
 }
 
-Strays::Strays(Env& env, ViewKeeper& keeper, BlockStore& store, UpdateLocks& locks)
+Strays::Strays(Env& env, ViewKeeper& keeper, BlockStore& store, UpdateLocks& locks,
+               AskNeeded askNeeded)
     : env_(env),
       keeper_(keeper),
       store_(store),
       locks_(locks),
+      askNeeded_(kj::mv(askNeeded)),
       running_(kj::Promise<void>(run()).eagerlyEvaluate([](kj::Exception&& e) {
         KJ_LOG(ERROR, "blocks that moved to other stores are not deleted here until the next start",
                e);
@@ -52,11 +56,15 @@ Task<void> Strays::erase(ChainId chain) {
   for (BlockId above(chain, 0);;) {
     co_await store_.prefetch(above, kBlocksAtOnce + 1);
     auto blocks = store_.list(above, kBlocksAtOnce);
-    if (blocks.empty()) co_return;
+    std::erase_if(blocks, [chain](BlockId block) { return block.chain() != chain; });
+    if (blocks.empty() || !isStray(chain)) co_return;
+    auto needed = co_await askNeeded_(chain, blocks);
+    if (!needed.ok()) co_return;  // in the next round
     for (auto block : blocks) {
       above = block;
+      if (std::ranges::binary_search(*needed, block)) continue;
       auto hold = co_await erasing_.alone();
-      if (block.chain() != chain || !isStray(chain)) co_return;
+      if (!isStray(chain)) co_return;
       auto lock = locks_.tryExclusive(block);
       if (lock == nullptr) continue;  // in the next round
       auto err = co_await store_.erase(block);

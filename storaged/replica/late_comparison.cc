@@ -73,19 +73,14 @@ Task<Errno> LateComparison::compare(ChainId chain, uint64_t resumedIn) {
 Task<Outcome<std::vector<BlockId>>> LateComparison::suspectsIn(BlockPage ours, NodeId other,
                                                                uint64_t resumedIn) {
   std::vector<BlockId> suspects;
-  BlockPage theirs;
-  for (const auto& entry : ours.blocks) {
-    auto block = entry.first;
-    if (!theirs.atEnd && (theirs.blocks.empty() || theirs.blocks.rbegin()->first < block)) {
-      auto page = co_await parts_.client.list(other, BlockId(block.value - 1));
-      if (!page.ok()) co_return page.err();
-      theirs = kj::mv(*page);
-    }
-    auto served = theirs.blocks.find(block);
-    if (mayHaveLostWrite(entry.second, served == theirs.blocks.end() ? nullptr : &served->second,
-                         resumedIn))
-      suspects.push_back(block);
-  }
+  suspects.reserve(ours.blocks.size());
+  for (const auto& entry : ours.blocks) suspects.push_back(entry.first);
+  auto theirs = co_await parts_.client.lookUp(other, suspects);
+  if (!theirs.ok()) co_return theirs.err();
+  std::erase_if(suspects, [&, &served = theirs->blocks](BlockId block) {
+    return !mayHaveLostWrite(ours.blocks.at(block),
+                             served.contains(block) ? &served.at(block) : nullptr, resumedIn);
+  });
   co_return suspects;
 }
 

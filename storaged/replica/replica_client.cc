@@ -36,7 +36,8 @@ void describeInstall(BlockId block, const StoredBlock& stored,
 
 BlockPage pageFromWire(capnp::List<schema::BlockState>::Reader blocks, bool atEnd) {
   BlockPage page{{}, atEnd};
-  for (auto b : blocks) page.blocks[BlockId(b.getBlock())] = {stateFromWire(b), b.getDigest()};
+  for (auto b : blocks)
+    page.blocks[BlockId(b.getBlock())] = {stateFromWire(b), b.getDigest(), b.getBad()};
   return page;
 }
 
@@ -242,6 +243,34 @@ Task<FetchedPiece> ReplicaClient::sendFetch(NodeId from, BlockId block, uint32_t
 
 kj::Promise<Outcome<BlockPage>> ReplicaClient::list(NodeId by, BlockId above) {
   return bounded<Outcome<BlockPage>>(by, kFetchTryMs, sendList(by, above), Errno::AGAIN);
+}
+
+Task<Outcome<BlockPage>> ReplicaClient::lookUp(NodeId by, std::vector<BlockId> blocks) {
+  BlockPage found{{}, true};
+  BlockPage page;
+  for (auto block : blocks) {
+    if (!page.atEnd && (page.blocks.empty() || page.blocks.rbegin()->first < block)) {
+      auto next = co_await list(by, BlockId(block.value - 1));
+      if (!next.ok()) co_return next.err();
+      page = kj::mv(*next);
+    }
+    if (page.blocks.contains(block)) found.blocks[block] = page.blocks.at(block);
+  }
+  co_return kj::mv(found);
+}
+
+Task<Outcome<std::vector<BlockId>>> ReplicaClient::badAtAllServing(ChainId chain,
+                                                                   std::vector<BlockId> blocks) {
+  auto members = keeper_.view().chain(chain)->members;
+  for (auto& member : members) {
+    if (member.state != MemberState::SERVING) continue;
+    auto theirs = co_await lookUp(member.node, blocks);
+    if (!theirs.ok()) co_return theirs.err();
+    std::erase_if(blocks, [&found = theirs->blocks](BlockId block) {
+      return !found.contains(block) || !found.at(block).isBad;
+    });
+  }
+  co_return kj::mv(blocks);
 }
 
 Task<Outcome<BlockPage>> ReplicaClient::sendList(NodeId by, BlockId above) {

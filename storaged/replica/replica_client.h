@@ -63,6 +63,10 @@ class ReplicaClient {
   // As differingRanges(). AGAIN: it does not answer. With epoch 0 it is asked in whatever state it is.
   kj::Promise<Outcome<BlockPage>> list(NodeId by, BlockId above);
   // The next blocks that are stored there, of all chains, in order. AGAIN after kFetchTryMs.
+  Task<Outcome<BlockPage>> lookUp(NodeId by, std::vector<BlockId> blocks);
+  // Those of them that are stored there. Likewise. REQUIRES: they ascend.
+  Task<Outcome<std::vector<BlockId>>> badAtAllServing(ChainId chain, std::vector<BlockId> blocks);
+  // Those of which the chain's serving members have only replicas that are known to be bad. Likewise.
 
   // The steps of a resync. They have no timeout, and throw if the connection is lost.
   Task<Outcome<BlockPage>> inventory(NodeId of, uint64_t epoch, ChainId chain, IdRange range);

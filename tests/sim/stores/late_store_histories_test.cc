@@ -258,8 +258,11 @@ TEST(LateStores, ALatecomerWithoutRoomKeepsItsReplicas) {
   LateStoreHistory c;
   c.loseOverwriteAndResume();
   auto& disk = c.machineOf(c.storeName(c.sound)).disk;
-  disk.setCapacity(disk.usedBytes() + (1 << 20));
+  c.world.network.cut(c.storeName(c.sound), c.storeName(c.faulty));
   c.startStore(c.sound);
+  c.pass(2'000);
+  disk.setCapacity(disk.usedBytes() + (1 << 20));
+  c.world.network.healAll();
   c.pass(20'000);
   EXPECT_TRUE(c.says("STORE_UNCOMPARED", "free space"));
   disk.setCapacity(c.shape().storeDiskBytes);

@@ -289,5 +289,25 @@ TEST(WideDamage, H13MoreBadFragmentsThanTheListHoldsAreRebuiltAfterTheLossOfThei
   c.expectClean();
 }
 
+TEST(WideDamage, H2AReplacedStoreKeepsWhatItsChainHasLostSince) {
+  WideDamage c({.stores = 3, .replicas = 2, .replaceAfterMs = 5'000});
+  c.putSmallFiles(1);
+  auto placed = c.blocksOf(c.get(c.vfs(0).lookup(kRootInode, "f0"))->ino)[0];
+  auto replaced = placed.stores[0];
+  c.killStore(replaced);
+  c.pass(60'000);
+  auto holders = c.storesWith(placed.block);
+  ASSERT_EQ(holders.size(), 2U);
+  for (auto i : holders) c.zeroSegments(i);
+  for (auto i : holders) c.scrub(i);
+  ASSERT_TRUE(c.comesToSay("FILES_DAMAGED"));
+  c.startStore(replaced);
+  c.pass(30'000);
+  EXPECT_EQ(c.get(c.store(replaced).store().verify(placed.block)), Errno::OK);
+
+  ASSERT_EQ(c.get(c.vfs(0).unlink(kRootInode, "f0", {})), Errno::OK);
+  EXPECT_TRUE(c.passUntil([&]() { return c.storesWith(placed.block).empty(); }, 60'000));
+}
+
 }  // namespace
 }  // namespace dfs

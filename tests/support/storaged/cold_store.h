@@ -157,7 +157,9 @@ struct ColdStore final : BlockRepairer {
   Replication replication{chain, units, peers, pace};
   ColdData cold;
   Scrub scrub{env, *store, locks, bad, pace, backups, 0};
-  Strays strays{env, keeper, *store, locks};
+  Strays strays{env, keeper, *store, locks, [this](ChainId id, std::vector<BlockId> blocks) {
+                  return client.badAtAllServing(id, kj::mv(blocks));
+                }};
   AccessParts parts{env,       keeper, *store, replication, cold,   locks,
                     admission, counts, bad,    scrub,       strays, backups};
   kj::Own<Calls> calls = kj::refcounted<Calls>();
