@@ -133,6 +133,14 @@ void Contents::rollBack() {
   dataDirty_ = true;
 }
 
+std::vector<BlockId> Contents::discardChanges() {
+  auto publish = beginPublish();
+  for (auto& one : publish.rows) map_.clean(one.index, one.row);
+  mtimeDirty_ = false;
+  unsynced_.clear();
+  return std::exchange(replaced_, {});
+}
+
 Contents::Publish Contents::beginPublish() {
   provisional_ = {};
   Publish publish{.replaced = replaced_,

@@ -76,6 +76,8 @@ class Contents {
   bool mayHaveLostWrites(
       const View& view) const;  // a chain has changed since a write that is not synced
   void rollBack();              // to the published block list and size (Y13)
+  std::vector<BlockId> discardChanges();
+  // After rollBack(), of a file that is gone: nothing is left to publish. Returns the blocks to delete.
 
   struct Publish {
     // The state when a publish began. Later writes belong to the next one.

@@ -71,6 +71,11 @@ Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
   } else {
     contents.failPublish(pending);
   }
+  if (err == Errno::STALE) {
+    // The name server has lost the file's creation (Y9), so nothing of it can ever be committed.
+    err = rollBack(*file, "the file no longer exists");
+    blockIds_.discard(contents.discardChanges());
+  }
   contents.restartDirtyTimer(session_.clock().bootMs());
   co_return err;
 }
@@ -82,12 +87,16 @@ Task<Errno> Flusher::syncStores(LeaseGuard& guard) {
   auto synced = co_await guard.wait(storage_.sync(kj::mv(chains)));
   if (!synced.ok()) co_return synced.err();
   if (file.contents_.endSync(*synced)) co_return Errno::OK;
-  // Y3. It fails once: whoever asks again gets what is left.
+  co_return rollBack(file, "its storage daemons lost what they had not synced");  // Y3
+}
+
+Errno Flusher::rollBack(File& file, kj::StringPtr why) {
+  // It fails once: whoever asks again gets what is left.
   file.rollBack();
-  file.loseData("its storage daemons lost what they had not synced");
+  file.loseData(why);
   files_.recentWrites().forget(file.ino());
   tasks_.add(kernel_.invalidateFile(file.ino()));
-  co_return Errno::IO;
+  return Errno::IO;
 }
 
 Task<Errno> Flusher::publishPending(LeaseGuard& guard, const Contents::Publish& pending,

@@ -45,6 +45,7 @@ class Flusher final : public QuotaCredits::Listener {
   using Rows = std::span<const Contents::Publish::Row>;
 
   Task<Errno> publishAnswered(kj::Own<File> file);
+  Errno rollBack(File& file, kj::StringPtr why);  // and returns the error for its caller
   // These REQUIRE the commit lock, and are awaited through their guard.
   Task<Errno> syncStores(LeaseGuard& guard);
   Task<Errno> publishPending(LeaseGuard& guard, const Contents::Publish& pending, Time& mtime);

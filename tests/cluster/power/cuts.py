@@ -186,7 +186,7 @@ class Series:
         if self.judge(models, cluster.mount.path) != found:
             raise Failure('the two mounts read different contents')
         self.synced = found
-        retry(lambda: bounded('syncing what was found', self.settle))  # it may report the losses of this cut
+        bounded('syncing what was found', self.settle)
         self.shape.await_work()
         cluster.await_health()
         cluster.await_clean_fsck()

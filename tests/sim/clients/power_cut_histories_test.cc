@@ -311,6 +311,20 @@ TEST(PowerCutHistories, Y14NoOtherCallUsesUpTheErrorOfALostRename) {
   }
 }
 
+TEST(PowerCutHistories, Y14AFileWhoseCreationIsLostDoesNotStayDirty) {
+  CutHistory c;
+  c.markNames();
+  auto file = c.makeWritten("f", "unsynced");
+  c.cutNames();
+  c.pass(500);
+  ASSERT_FALSE(c.get(c.vfs(1).lookup(kRootInode, "f")).ok()) << "the test shows nothing";
+  EXPECT_NE(c.sync(file), Errno::OK);
+  c.get(c.vfs(0).release(file.opened.handle));
+  EXPECT_EQ(c.sync(kRootInode), Errno::IO);
+  EXPECT_EQ(c.sync(kRootInode), Errno::OK);
+  EXPECT_TRUE(c.done(10'000, c.vfs(0).syncAll()));
+}
+
 TEST(PowerCutHistories, Y14EachOpenDescriptorOfADirectoryGetsTheError) {
   CutHistory c;
   c.loseRename();
