@@ -318,14 +318,15 @@ are gone. Stores that are down are named and skipped; if one does not answer, th
 
 *dfs set-aside extract* _DIR_ [*--blocks*]
 	Create the local directory _DIR_, for you alone. _DIR_/_STORE_/files/_PATH_ is the file as it is now, with that store's versions in
-	place of the cluster's blocks. A version that is in no such file goes to _DIR_/_STORE_/blocks, as do all with *--blocks*. The exit code
+	place of the cluster's blocks. A version that is not wholly in such a file goes to _DIR_/_STORE_/blocks, as do all with *--blocks*. The exit code
 	is 3 if parts were unreadable, and 4 if nothing is set aside.
 
 *dfs set-aside drop* [*-y*|*--yes*]
 	Delete the versions that it lists, permanently. Without *--yes* it asks on a terminal, and otherwise only shows the plan.
 
 *--only* _PATH_
-	Only this file, or the files below this directory; from the cluster's root, as *ls* shows them.
+	Only this file, or the files below this directory; from the cluster's root, as *ls* shows them. *drop* keeps a version whose
+	block is shared with a file elsewhere, and then exits with 3.
 
 # DFS NODE
 

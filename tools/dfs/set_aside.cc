@@ -44,6 +44,14 @@ void printSetAside(const SetAsideSurvey& survey, bool json) {
   std::cout << (json ? list.end() : "") << std::flush;
 }
 
+size_t leaveOut(SetAsideSurvey& survey, bool SetAsideVersion::*flag) {
+  size_t count = 0;
+  for (auto& of : survey.stores)
+    count += std::erase_if(of.versions, [flag](auto& version) { return version.*flag; });
+  std::erase_if(survey.stores, [](auto& of) { return of.versions.empty(); });
+  return count;
+}
+
 int sayWhatIsUnknown(const SetAsideSurvey& survey) {
   if (survey.stores.empty()) std::cerr << "no version is set aside\n";
   for (const auto& name : survey.down) std::cerr << shown(name) << " is down, and was not asked\n";
@@ -65,9 +73,7 @@ int extractSurveyed(const Where& where, const SetAsideOptions& options) {
     ClusterClient cluster(where);
     survey = surveySetAside(cluster, options.only);
   }
-  for (auto& of : survey.stores)
-    std::erase_if(of.versions, [](auto& version) { return version.isRolledBack; });
-  std::erase_if(survey.stores, [](auto& of) { return of.versions.empty(); });
+  leaveOut(survey, &SetAsideVersion::isRolledBack);
   auto code = sayWhatIsUnknown(survey);
   if (survey.stores.empty()) return code == kExitOk ? kExitNotFound : code;
   bool isComplete =
@@ -90,8 +96,13 @@ void dropAt(ClusterClient& cluster, const StoreVersions& of) {
 int dropSetAside(const Where& where, const SetAsideOptions& options) {
   ClusterClient cluster(where);
   auto survey = surveySetAside(cluster, options.only);
-  printSetAside(survey, false);
   auto code = sayWhatIsUnknown(survey);
+  if (auto shared = leaveOut(survey, &SetAsideVersion::hasOtherPlaces)) {
+    std::cerr << "dfs: " << counted(shared, "version stays", "versions stay")
+              << ", since files outside " << shown(options.only) << " share these blocks\n";
+    code = kExitPartial;
+  }
+  printSetAside(survey, false);
   if (survey.stores.empty()) return code;
   if (!options.yes && !isOnTerminal()) {
     std::cout << kPlanOnly;

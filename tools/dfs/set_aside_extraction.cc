@@ -52,7 +52,7 @@ class Extraction {
 
   void extract(const StoreVersions& of, const std::filesystem::path& directory) {
     std::map<std::string, Parts> files;
-    std::set<const SetAsideVersion*> unplaced;
+    Versions unplaced;
     for (auto& version : of.versions) {
       if (version.isRolledBack) continue;
       if (version.places.empty() || blocksOnly_) {
@@ -67,7 +67,8 @@ class Extraction {
       }
     }
     for (auto& [path, parts] : files) {
-      if (writeFile(of.store, path, parts, directory / "files" / path.substr(1))) continue;
+      if (writeFile(of.store, path, parts, directory / "files" / path.substr(1), unplaced))
+        continue;
       for (auto& entry : parts) unplaced.insert(entry.second.version);
     }
     for (const auto* version : unplaced) {
@@ -91,6 +92,7 @@ class Extraction {
     const VersionPlace* place = nullptr;
   };
   using Parts = std::map<uint64_t, Part>;  // by offset
+  using Versions = std::set<const SetAsideVersion*>;
 
   void warn(const std::string& name, const std::string& what) {
     std::cerr << "dfs: " << shown(name) << ": " << what << "\n";
@@ -121,8 +123,8 @@ class Extraction {
   }
 
   bool writeFile(const NodeInfo& store, const std::string& path, const Parts& parts,
-                 const std::filesystem::path& to) {
-    // False: the file cannot be opened, or has been replaced.
+                 const std::filesystem::path& to, Versions& unplaced) {
+    // False: the file cannot be opened, or has been replaced. Adds the versions that reach beyond their rows.
     auto& scope = remote_.io().waitScope;
     auto found = remote_.tree().find(path, LastLink::KEEP).wait(scope);
     if (!found.ok() || (*found)->ino != parts.begin()->second.place->ino) return false;
@@ -133,9 +135,17 @@ class Extraction {
     uint64_t done = 0;
     for (const auto& [offset, part] : parts) {
       auto bytes = fetch(store, *part.version, path);
-      if (!bytes || offset >= size) continue;
+      if (!bytes) continue;
+      auto count =
+          std::min<uint64_t>({bytes->size(), part.place->end, size - std::min(size, offset)});
+      if (count < bytes->size()) {
+        std::cerr << shown(path) << ": its version at offset " << offset
+                  << " is longer than the file is there now; all of it is in blocks/"
+                  << blockFileName(*part.version) << "\n";
+        unplaced.insert(part.version);
+      }
+      if (count == 0) continue;
       copy(*file, path, done, offset, out);
-      auto count = std::min<size_t>(bytes->size(), part.place->end);
       out.fill(offset, {bytes->data(), count});
       done = offset + count;
     }

@@ -86,7 +86,7 @@ SetAsideSurvey surveySetAside(ClusterClient& cluster, const std::string& top) {
     }
     for (auto& version : versions) {
       cluster.acrossFailovers([&]() { version.places = placesOf(cluster, version.block); });
-      if (!top.empty()) std::erase_if(version.places, isOutside);
+      if (!top.empty()) version.hasOtherPlaces = std::erase_if(version.places, isOutside) != 0;
     }
     if (!top.empty()) std::erase_if(versions, [](auto& version) { return version.places.empty(); });
     if (!versions.empty()) survey.stores.push_back({node, kj::mv(versions)});

@@ -21,6 +21,7 @@ struct SetAsideVersion {
   uint64_t version = 0;
   bool isRolledBack = false;
   std::vector<VersionPlace> places = {};
+  bool hasOtherPlaces = false;  // outside the surveyed directory
 
   void toWire(schema::SetAsideVersion::Builder b) const;
 };
