@@ -61,7 +61,7 @@ void addSetAsideHealth(Cluster& cluster, Kv& kv, Queries& queries,
                    "stores that returned late after a power failure have other versions of " +
                        setAside.text(),
                    "these files may lack writes that were synced before the failure",
-                   "the other versions are kept until you drop them",
+                   "the other versions take space on those stores until you drop them",
                    "`dfs set-aside ls` lists the files, `dfs set-aside extract DIR` writes out "
                    "their other contents, and `dfs set-aside drop` ends this warning",
                    0});

@@ -361,7 +361,10 @@ AdminPlan planServingAlone(const View& view, const StoreRegistry& registry) {
   for (auto [id, wait] : registry.loneWaits().all()) {
     auto& chain = view.chains.at(id);
     ChainReports reports;
-    for (auto& m : chain.members) reports[m.node].presence = registry.sampled(m.node);
+    for (auto& m : chain.members) {
+      reports[m.node] = {.presence = registry.sampled(m.node),
+                         .otherDisk = isDeclaredLost(view.nodes.at(m.node))};
+    }
     reports[wait.member].canCompare = reports[wait.member].mayServeAlone = true;
     auto next = nextChain(chain, reports);
     if (chain.servingCount() == 0 && next.servingCount() != 0) chains.push_back(kj::mv(next));

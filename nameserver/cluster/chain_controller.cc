@@ -227,7 +227,7 @@ ChainReports ChainController::reportsFor(const ChainInfo& chain, const StoreSumm
         report.presence = Presence::UNKNOWN;  // whatever it was: it is waited for
       if (pending.olderDisk) report = {.presence = Presence::GONE, .otherDisk = true};
     }
-    if (node->incarnation == 0 || node->role.duty == Duty::SUPERSEDED) report.otherDisk = true;
+    if (isDeclaredLost(*node)) report.otherDisk = true;
     report.isOffline = !node->online;
     report.joinsRestore = (store != nullptr && store->restored.contains(chain.id)) ||
                           (arrivals.contains(m.node) && arrivals.at(m.node)->disk.isBeforeLeap);

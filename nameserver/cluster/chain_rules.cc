@@ -83,10 +83,23 @@ class Step {
       bool returns = presence(m) == Presence::RESTARTED ||
                      (presence(m) == Presence::ALIVE && m.state == MemberState::OFFLINE);
       // After a crash it may lack writes that the others have synced since.
-      if (blocked || report(m.node).otherDisk || (returns && !report(m.node).untouched))
-        m.servedFrom = 0;
+      bool isOutdated = blocked || report(m.node).otherDisk;
+      bool hasCrashed = returns && !report(m.node).untouched;
+      if (isOutdated || hasCrashed) m.servedFrom = 0;
       if (returns) m.state = MemberState::WAITING;
+      if (hasCrashed && !isOutdated && report(m.node).canCompare) joinOutage(m);
     }
+  }
+
+  void joinOutage(ChainMember& crashed) {
+    // If the others are away too, they may return without what it has synced.
+    auto serves = [](auto& m) { return m.state == MemberState::SERVING; };
+    auto goesOn = [&](auto& m) { return serves(m) && presence(m) == Presence::ALIVE; };
+    if (std::ranges::any_of(next_.members, goesOn)) return;
+    for (auto& m : next_.members) {
+      if (serves(m)) m.state = MemberState::LAST_SERVING;
+    }
+    crashed = {crashed.node, MemberState::LAST_SERVING, kMayBeBehind};
   }
 
   bool serveUpToDate() {
@@ -176,10 +189,14 @@ class Step {
   bool serveUncompared(ChainMember& lone) {
     // It has lost its memory, and cannot know what its disk has dropped. True if somebody serves now.
     if (serveUpToDate()) return true;
+    auto& own = report(lone.node);
+    auto awaited = [this](auto& m) { return isAwaited(m, report(m.node)); };
+    if (!own.joinsRestore && !own.mayServeAlone && std::ranges::any_of(next_.members, awaited))
+      return false;
     for (auto& m : next_.members) {
-      if (report(lone.node).joinsRestore || !isAwaited(m, report(m.node))) continue;
-      if (!report(lone.node).mayServeAlone) return false;
-      next_.latecomers.push_back({m.node, next_.epoch + 1});
+      bool hadAll = (m.servedFrom == kUpToDate || behind(m)) && !report(m.node).otherDisk;
+      if (!own.joinsRestore && (awaited(m) || hadAll))
+        next_.latecomers.push_back({m.node, next_.epoch + 1});
     }
     serveWithout(lone);
     return true;

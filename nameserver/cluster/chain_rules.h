@@ -14,7 +14,8 @@
 //      with theirs before it serves, and is one of them again if it goes.
 //   6. Of two neighbours that are alive and apart one waits, and is not brought up behind one from which it is apart.
 //   7. A member that leaves an idle chain is kUpToDate, and the others commit nothing while it is (C13). If it returns
-//      from a clean stop and all that served last are gone, it serves in their place.
+//      from a clean stop and all that served last are gone, it serves in their place. If it returns from a crash while
+//      none of them is alive, it is compared with them, as one that may be behind.
 //   8. A member that has lost its memory serves without a comparison only if no other served last, or
 //      it may serve alone. The others are latecomers then, and are not resynced before they have compared (C17).
 //
@@ -57,6 +58,10 @@ struct MemberReport {
 };
 
 using ChainReports = std::map<NodeId, MemberReport>;
+
+inline bool isDeclaredLost(const NodeInfo& node) {  // its last disk, by an administrator
+  return node.incarnation == 0 || node.role.duty == Duty::SUPERSEDED;
+}
 
 ChainInfo withAllThatIsLeft(const ChainInfo& chain);
 // A person has given up what served last: each member may serve with what it has, the newest of it.

@@ -49,6 +49,8 @@ void waitingChains(std::vector<HealthSentence>& all, const HealthFacts& f) {
     shortestWaitMs = std::min(shortestWaitMs, f.registry.nowMs() - waits.at(id).sinceMs);
   }
   if (forAny.count + forSecond.count == 0) return;
+  std::erase_if(forSecond.awaited,
+                [&](NodeId node) { return isDeclaredLost(f.view.nodes.at(node)); });
   HealthSentence s{true,
                    "CHAINS_WAITING",
                    std::to_string(forAny.count + forSecond.count) + " of " +

@@ -1,5 +1,7 @@
 #include "storaged/replica/late_comparison.h"
 
+#include "common/cluster/conversion_floor.h"
+
 #include <algorithm>
 
 namespace dfs {
@@ -89,19 +91,30 @@ Task<Errno> LateComparison::setAside(std::vector<BlockId> suspects) {
   auto used = co_await sources_.notFreed(kj::mv(suspects));
   if (!used.ok()) co_return used.err();
   for (auto block : *used) {
-    auto lock = co_await parts_.locks.shared(block);
-    auto stored = parts_.store.find(block).orDefault(StoredBlock());
-    if (stored.length == 0) continue;  // freed meanwhile
-    if (parts_.store.space().freeBytes < parts_.store.reserveBytes() + stored.length)
-      co_return Errno::NO_SPACE;
-    auto contents = co_await contentsOf(block, stored.length);
-    if (!contents.ok()) co_return contents.err();
-    SetAsideKey key{block, stored.at.epoch, stored.at.version};
-    auto err = co_await shelf_.put(key, kj::mv(*contents));
+    auto err = co_await setAsideOne(block);
     if (err != Errno::OK) co_return err;
-    KJ_LOG(INFO, "a replica that differs after an outage is set aside", block);
   }
   co_return Errno::OK;
+}
+
+Task<Errno> LateComparison::setAsideOne(BlockId block) {
+  auto lock = co_await parts_.locks.exclusive(block);
+  auto stored = parts_.store.find(block).orDefault(StoredBlock());
+  if (stored.length == 0) co_return Errno::OK;  // freed meanwhile
+  auto space = parts_.store.space();
+  if (space.freeBytes < parts_.store.reserveBytes() / 2 + stored.length) co_return Errno::NO_SPACE;
+  auto contents = co_await contentsOf(block, stored.length);
+  if (!contents.ok()) co_return contents.err();
+  SetAsideKey key{block, stored.at.epoch, stored.at.version};
+  auto err = co_await shelf_.put(key, kj::mv(*contents));
+  if (err != Errno::OK) co_return err;
+  KJ_LOG(INFO, "a replica that differs after an outage is set aside", block);
+  if (isAboveConversionFloor(space.freeBytes, space.totalBytes)) co_return Errno::OK;
+  // It is moved instead of copied, or the comparison could never end.
+  err = co_await shelf_.sync();
+  if (err == Errno::OK) err = co_await parts_.store.erase(block);
+  if (err == Errno::OK) co_await parts_.store.awaitNeededSpace();
+  co_return err;
 }
 
 Task<Outcome<SetAsideBytes>> LateComparison::contentsOf(BlockId block, uint32_t length) {

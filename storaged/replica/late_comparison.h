@@ -3,7 +3,7 @@
 // compares them with the chain's, and sets aside each that may have a write which the chain lacks.
 //
 // Thread: the loop's. Owner: Server. Invariants:
-//   1. At most one comparison runs for each chain. It changes no block.
+//   1. At most one comparison runs for each chain. It erases a block only for want of space, once that is set aside.
 //   2. A chain is reported as compared only when all that was set aside is durable.
 
 #include "common/async/background_tasks.h"
@@ -36,6 +36,7 @@ class LateComparison final {
   Task<Errno> compare(ChainId chain, uint64_t resumedIn);
   Task<Outcome<std::vector<BlockId>>> suspectsIn(BlockPage ours, NodeId other, uint64_t resumedIn);
   Task<Errno> setAside(std::vector<BlockId> suspects);
+  Task<Errno> setAsideOne(BlockId block);
   Task<Outcome<SetAsideBytes>> contentsOf(BlockId block, uint32_t length);
 
   const ReplicaParts parts_;

@@ -54,6 +54,17 @@ ends_with 1 'exists' ask set-aside extract "$ROOT/versions"
 ask set-aside extract "$ROOT/blocks" --blocks --only /d/image
 cmp <(tail -c +4194305 "$ROOT/image" | head -c 4194304) "$ROOT"/blocks/store2/blocks/* || fail "the extracted block differs"
 
+say "a file that is shorter by now, and one that shares its blocks"
+dev start mount1
+truncate -s 2 "$M1/d/$odd"
+cp --reflink=auto "$M1/d/image" "$M1/clone"
+"$DFS" sync "$M1"
+ends_with 0 'longer than the file' ask set-aside extract "$ROOT/shorter" --only "/d/$odd"
+[ "$(cat "$ROOT"/shorter/store2/blocks/*)" = new ] || fail "bytes beyond the file's end are not extracted"
+ends_with 3 '1 version stays' ask set-aside drop --yes --only /clone
+rm "$M1/clone"
+"$DFS" sync "$M1"
+
 ends_with 0 'nothing was changed' ask set-aside drop
 ends_with 2 'must begin with /' ask set-aside drop --yes --only ''
 ends_with 0 'dropped 2 versions' ask set-aside drop --yes --only /d

@@ -270,6 +270,47 @@ TEST(LateStores, ALatecomerWithoutRoomKeepsItsReplicas) {
   EXPECT_EQ(c.setAside(), Texts{"new!"});
 }
 
+TEST(LateStores, ALatecomerWithLittleRoomMovesItsReplicasAside) {
+  constexpr size_t kFiles = 60, kBytes = 1 << 20;
+  LateStoreHistory c;
+  c.losePowerAfter([&]() {
+    for (size_t i = 0; i < kFiles; ++i)
+      c.saveAs(std::to_string(i).c_str(), std::string(kBytes, 'x'));
+  });
+  c.startAllBut(c.sound);
+  c.pass(20'000);
+  ASSERT_EQ(c.get<Errno>(c.commands.resume()), Errno::OK);
+  auto& disk = c.machineOf(c.storeName(c.sound)).disk;
+  c.world.network.cut(c.storeName(c.sound), c.storeName(c.faulty));
+  disk.setCapacity(disk.usedBytes() + kFiles * kBytes);  // the start sizes the reserve by it
+  c.startStore(c.sound);
+  c.pass(2'000);
+  disk.setCapacity(disk.usedBytes() + kFiles * kBytes / 2);
+  c.world.network.healAll();
+  c.returnOfSound();
+  EXPECT_EQ(c.setAside().size(), kFiles);
+}
+
+TEST(LateStores, AMemberThatLostPowerSecondsBeforeTheOthersIsComparedToo) {
+  for (bool isLate : {false, true}) {
+    LateStoreHistory c;
+    c.losePowerAfter([&]() {
+      c.overwrite("ledger", "new!");
+      c.pass(1'000);
+      c.powerCutStore(c.sound);
+      c.pass(4'000);
+    });
+    c.startAllBut(c.sound);
+    if (isLate) {
+      c.pass(20'000);
+      EXPECT_EQ(c.contents("ledger"), "old!");  // it did not serve last, so nobody waits for it
+    }
+    c.returnOfSound();
+    EXPECT_EQ(c.setAside(), isLate ? Texts{"new!"} : Texts());
+    EXPECT_EQ(c.contents("ledger"), isLate ? "old!" : "new!");
+  }
+}
+
 TEST(LateStores, MoreVersionsThanAReportNamesAreAllKept) {
   constexpr size_t kFiles = 70;
   LateStoreHistory c;

@@ -1,5 +1,6 @@
 // Histories in which a store has more damage than its lists hold, or loses whole files (H13, B15).
 
+#include "fuse-client/vfs/past.h"
 #include "tests/sim/stripe_history.h"
 
 namespace dfs {
@@ -291,8 +292,10 @@ TEST(WideDamage, H13MoreBadFragmentsThanTheListHoldsAreRebuiltAfterTheLossOfThei
 
 TEST(WideDamage, H2AReplacedStoreKeepsWhatItsChainHasLostSince) {
   WideDamage c({.stores = 3, .replicas = 2, .replaceAfterMs = 5'000});
+  ASSERT_TRUE(c.get(c.vfs(0).past().keep(kRootInode, {0, 0}, {})).ok());
   c.putSmallFiles(1);
-  auto placed = c.blocksOf(c.get(c.vfs(0).lookup(kRootInode, "f0"))->ino)[0];
+  auto ino = c.get(c.vfs(0).lookup(kRootInode, "f0"))->ino;
+  auto placed = c.blocksOf(ino)[0];
   auto replaced = placed.stores[0];
   c.killStore(replaced);
   c.pass(60'000);
@@ -305,8 +308,9 @@ TEST(WideDamage, H2AReplacedStoreKeepsWhatItsChainHasLostSince) {
   c.pass(30'000);
   EXPECT_EQ(c.get(c.store(replaced).store().verify(placed.block)), Errno::OK);
 
-  ASSERT_EQ(c.get(c.vfs(0).unlink(kRootInode, "f0", {})), Errno::OK);
-  EXPECT_TRUE(c.passUntil([&]() { return c.storesWith(placed.block).empty(); }, 60'000));
+  ASSERT_TRUE(c.get(c.vfs(0).setattr(ino, {.size = true, .to = {.size = 0}}, nullptr, {})).ok());
+  c.pass(60'000);
+  EXPECT_EQ(c.storesWith(placed.block), std::vector<uint32_t>());
 }
 
 }  // namespace
