@@ -114,9 +114,15 @@ TEST(ChainRules, WhenAllHaveLostTheirMemoryTheFirstComparesWithTheOthersBeforeIt
   EXPECT_EQ(nextChain(chain, comparing({A, R})), chainOf({member(1, L, 0), member(2, L, 0)}, 6));
   chain = nextChain(chain, comparing({A, A}));
   EXPECT_EQ(chain, chainOf({member(1, Y), member(2, L, 0)}, 6));
-  EXPECT_EQ(nextChain(chain, comparing({A, G})), chain);
-  // If it goes the other one is as good.
-  EXPECT_EQ(nextChain(chain, comparing({G, A})), chainOf({member(2, S, 7), member(1, O)}, 7));
+  // If either goes, the other one waits for it (C17), and may then serve alone.
+  auto waiting = chainOf({member(1, L, 0), member(2, L, 0)}, 7);
+  EXPECT_EQ(nextChain(chain, comparing({A, G})), waiting);
+  EXPECT_EQ(nextChain(chain, comparing({G, A})), waiting);
+  auto impatient = comparing({G, A});
+  impatient[NodeId(2)].mayServeAlone = true;
+  auto alone = chainOf({member(2, S, 7), member(1, O)}, 7);
+  alone.latecomers = {{NodeId(1), 7}};
+  EXPECT_EQ(nextChain(chain, impatient), alone);
   auto done = comparing({A, A});
   done[NodeId(1)].asksToServe = true;
   EXPECT_EQ(nextChain(chain, done), chainOf({member(1, S, 7), member(2, Y)}, 7));

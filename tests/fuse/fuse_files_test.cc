@@ -210,7 +210,7 @@ TEST(FuseFiles, ReadsFlushesSyncsAndReleases) {
   EXPECT_EQ(w.ask(FUSE_FSYNC, 40, in(sync)).error, EIO);
   EXPECT_EQ(w.vfs.last(), "fsync 40 false 6");
   EXPECT_EQ(w.ask(FUSE_FSYNCDIR, 1, in(sync)).error, 0);
-  EXPECT_EQ(w.vfs.last(), "fsync 1 false 0");
+  EXPECT_EQ(w.vfs.last(), "fsync 1 false 6");
   fuse_release_in release{};
   release.fh = 6;
   EXPECT_EQ(w.ask(FUSE_RELEASE, 40, in(release)).error, 0);
