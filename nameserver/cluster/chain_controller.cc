@@ -147,7 +147,7 @@ Task<void> ChainController::reconfigureChains() {
     for (auto& m : chain.members) {
       if (m.state != MemberState::LAST_SERVING)
         c_.registry.liveness(m.node).untouched.erase(chain.id);
-      if (chain.servingCount() != 0) c_.registry.liveness(m.node).restored.erase(chain.id);
+      if (chain.servingCount() != 0) c_.registry.liveness(m.node).awaitsNobodyIn.erase(chain.id);
     }
   }
   for (auto& [id, presence] : c_.registry.sample()) {
@@ -229,7 +229,7 @@ ChainReports ChainController::reportsFor(const ChainInfo& chain, const StoreSumm
     }
     if (isDeclaredLost(*node)) report.otherDisk = true;
     report.isOffline = !node->online;
-    report.joinsRestore = (store != nullptr && store->restored.contains(chain.id)) ||
+    report.awaitsNobody = (store != nullptr && store->awaitsNobodyIn.contains(chain.id)) ||
                           (arrivals.contains(m.node) && arrivals.at(m.node)->disk.isBeforeLeap);
     report.mayServeAlone = c_.registry.loneWaits().isOver(chain.id, m.node, c_.registry.nowMs());
     reports[m.node] = report;

@@ -156,7 +156,7 @@ class Step {
   }
 
   bool hasNobodyToCompareWith(const ChainMember& chosen) const {
-    return !report(chosen.node).joinsRestore && std::ranges::none_of(next_.members, [&](auto& m) {
+    return !report(chosen.node).awaitsNobody && std::ranges::none_of(next_.members, [&](auto& m) {
       return m.state == MemberState::LAST_SERVING && presence(m) != Presence::GONE &&
              !report(m.node).isOffline;
     });
@@ -191,11 +191,11 @@ class Step {
     if (serveUpToDate()) return true;
     auto& own = report(lone.node);
     auto awaited = [this](auto& m) { return isAwaited(m, report(m.node)); };
-    if (!own.joinsRestore && !own.mayServeAlone && std::ranges::any_of(next_.members, awaited))
+    if (!own.awaitsNobody && !own.mayServeAlone && std::ranges::any_of(next_.members, awaited))
       return false;
     for (auto& m : next_.members) {
       bool hadAll = (m.servedFrom == kUpToDate || behind(m)) && !report(m.node).otherDisk;
-      if (!own.joinsRestore && (awaited(m) || hadAll))
+      if (!own.awaitsNobody && (awaited(m) || hadAll))
         next_.latecomers.push_back({m.node, next_.epoch + 1});
     }
     serveWithout(lone);

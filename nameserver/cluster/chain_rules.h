@@ -52,7 +52,7 @@ struct MemberReport {
   bool idle = false, blocked = false;  // as in schema::Registration::Activity
   bool otherDisk = false;  // its disk is older than the one that served, or that was given up (C11)
   bool isOffline = false;  // in the view, so no other member would compare with it
-  bool joinsRestore = false;   // it waits for no second member: late ones are compared by H6
+  bool awaitsNobody = false;   // after a restore (H6), or once the newest replica is given up
   bool mayServeAlone = false;  // it has waited long enough for a second member, or was told to
   bool hasCompared = false;    // as a latecomer; also if it never will
 };

@@ -226,7 +226,7 @@ void StoreAdmission::noteDisk(NodeId node, const DiskReport& disk) {
   if (disk.fragments != nullptr) store.noteFragments(disk.fragments);
   store.comparesLate = disk.comparesLate;
   if (!disk.untouched && !disk.isBeforeLeap) return;
-  auto& chains = disk.untouched ? store.untouched : store.restored;
+  auto& chains = disk.untouched ? store.untouched : store.awaitsNobodyIn;
   for (auto& chain : chainsWaitingFor(c_.view, node)) chains.insert(chain.id);
 }
 

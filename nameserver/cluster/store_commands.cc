@@ -26,14 +26,22 @@ Task<void> StoreCommands::executeQueued() {
     bool changes = plan.node || !plan.chains.empty() || plan.replicas != 0 || plan.useClasses;
     if (changes && !command.planOnly) {
       KJ_LOG(WARNING, "by an administrator's command", reply.text);
+      auto givenUp = plan.losesData ? plan.chains : std::vector<ChainInfo>();
       auto err = co_await write(kj::mv(plan));
       KJ_REQUIRE(err == Errno::OK, "an administrator's command could not be written", nameOf(err));
       if (command.what == schema::Admin::Order::GIVE_UP_DISK)
         admission_.acceptOlderDisk(command.node);
+      for (auto& chain : givenUp) endWaits(chain);
       co_await healing_.updateMoves();
     }
     queue_.front().done->fulfill(kj::mv(reply));
   }
+}
+
+void StoreCommands::endWaits(const ChainInfo& chain) {
+  // The administrator has accepted older data, so it serves at once (C11).
+  if (chain.servingCount() != 0) return;
+  for (auto& m : chain.members) c_.registry.liveness(m.node).awaitsNobodyIn.insert(chain.id);
 }
 
 Task<Errno> StoreCommands::write(AdminPlan plan) {

@@ -30,6 +30,7 @@ class StoreCommands final {
     kj::Own<kj::PromiseFulfiller<AdminReply>> done;
   };
 
+  void endWaits(const ChainInfo& chain);
   Task<Errno> write(AdminPlan plan);
 
   StepContext& c_;

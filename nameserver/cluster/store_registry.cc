@@ -161,7 +161,7 @@ uint64_t StoreRegistry::admit(NodeId node, const StoreSpace& space,
   auto& store = stores_[node];
   auto before = std::exchange(store, StoreLiveness());
   store.latency = kj::mv(before.latency);
-  store.restored = kj::mv(before.restored);
+  store.awaitsNobodyIn = kj::mv(before.awaitsNobodyIn);
   store.diskState.setAside = kj::mv(before.diskState.setAside);
   store.registration = ++lastRegistration_;
   store.connected = true;

@@ -62,7 +62,7 @@ struct StoreLiveness {
   std::map<ChainId, uint64_t> asks;  // chains for which it asks to serve, in that epoch
   bool canCompare = false;           // MemberReport
   std::set<ChainId> untouched;       // chains whose data is unchanged since its clean shutdown
-  std::set<ChainId> restored;  // chains that it has not served since the metadata was restored
+  std::set<ChainId> awaitsNobodyIn;  // as in MemberReport, until these chains serve
   bool comparesLate = false;   // these two as in schema::Registry and Registration
   std::map<ChainId, uint64_t> compared;
   HeldBytes held;

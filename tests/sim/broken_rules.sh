@@ -40,6 +40,7 @@ H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() 
 H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nullptr	(BROKEN ? keeper_.stateIn(id) != MemberState::SERVING : chain->stateOf(keeper_.self()) == nullptr)
 H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (before != nullptr && apart(	if (!BROKEN && before != nullptr && apart(
 C13-read-only-chains	storaged/replica/write_pipeline.cc	keeper.view().chain(id)->isReadOnly()	!BROKEN && keeper.view().chain(id)->isReadOnly()
+C17-a-second-member	nameserver/cluster/chain_rules.cc	if (back.size() == 1) return serveUncompared(first);	if (BROKEN && back.size() == 1) return serveWithout(first), true; if (back.size() == 1) return serveUncompared(first);
 H5-scrub	storaged/chain/scrub.cc	bad_.found(block);	if (!BROKEN) bad_.found(block);
 H6-a-restore-finds-what-has-moved	nameserver/cluster/chain_controller.cc	next = withForgottenCopy(next, node);	if (!BROKEN) next = withForgottenCopy(next, node);
 Z2-late-calls-do-nothing	storaged/cold/call_order.cc	if (call <= chain.last)	if (!BROKEN && call <= chain.last)

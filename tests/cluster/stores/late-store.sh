@@ -41,7 +41,7 @@ say "the other one returns"
 dev start store2
 until_true 60 status_lacks 'STORE_\(UNCOMPARED\|SYNCING\|DOWN\)' || fail "it does not compare: $(ask status)"
 status_has 'VERSIONS_SET_ASIDE.*/d/image' || fail "status does not name the file: $(ask status)"
-listed() { ask set-aside ls --json "$@" | jq -c '[.entries[] | [.state, .store, .path, .offset]] | sort'; }
+listed() { ask set-aside ls --json | jq -c '[.entries[] | [.state, .store, .path, .offset]] | sort'; }
 [ "$(listed)" = '[["set-aside","store2","/created",0],["set-aside","store2","/d/image",4194304],["set-aside","store2","/d/odd\nname",0]]' ] ||
   fail "listed: $(listed)"
 [ "$(ask set-aside ls | wc -l)" = 4 ] || fail "a name has broken the table: $(ask set-aside ls)"

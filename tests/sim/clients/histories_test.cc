@@ -435,6 +435,8 @@ TEST(Histories, APowerCutAndThenTheOtherCopysDeathWhileNoChainCouldMoveIsTold) {
   c.killStore(0);
   c.pass(4000);
   c.startStore(1);
+  c.pass(20'000);
+  EXPECT_EQ(c.get<Errno>(c.commands.resume()), Errno::OK);  // C17
   EXPECT_TRUE(c.lossTold(unsynced));
   EXPECT_EQ(c.read(1, c.open(1, "synced")), "stays");
   c.startStore(0);

@@ -7,8 +7,6 @@
 namespace dfs {
 namespace {
 
-using Disks = std::vector<std::pair<SimDisk*, SimDisk::Copy>>;
-
 struct CutHistory : CrashRecords, History {
   static constexpr uint32_t kBlock = 16 * kUnitBytes;
   CutHistory()
@@ -105,7 +103,7 @@ struct CutHistory : CrashRecords, History {
     cutNames();
   }
 
-  Disks marked;
+  std::vector<std::pair<SimDisk*, SimDisk::Copy>> marked;
   InodeId from, to, other, moved;
 };
 

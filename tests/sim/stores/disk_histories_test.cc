@@ -137,6 +137,8 @@ TEST(DiskHistories, C11WhatOnlyTheNewerDiskHasIsWaitedForAndTold) {
   c.killStore(0);
   c.disk(0).putBack(newer);
   c.startStore(0);
+  c.pass(20'000);
+  EXPECT_EQ(c.get<Errno>(c.commands.resume()), Errno::OK);  // the other one is still down (C17)
   EXPECT_TRUE(c.get(kj::mv(found)).ok());
   EXPECT_EQ(c.read(1, c.open(1, "f")), "newer");
 }
