@@ -7,6 +7,7 @@
 #include "common/host/real_env.h"
 #include "common/host/stopwatch.h"
 #include "common/program/process.h"
+#include "common/storage/forwarding_disk.h"
 #include "storaged/block/disk_block_store.h"
 #include "storaged/replica/range_comparison.h"
 
@@ -79,44 +80,21 @@ class ModelFile final : public DiskFile {
   const bool isSegment_;
 };
 
-class ModelDisk final : public Disk {
+class ModelDisk final : public ForwardingDisk {
  public:
-  ModelDisk(Head& head, Disk& disk) : head_(head), disk_(disk) {}
+  ModelDisk(Head& head, Disk& disk) : ForwardingDisk(disk), head_(head) {}
 
   kj::Promise<Outcome<kj::Own<DiskFile>>> open(kj::StringPtr name, OpenMode mode) override {
-    return disk_.open(name, mode)
+    return ForwardingDisk::open(name, mode)
         .then([this, isSegment = name.startsWith("segments/")](
                   Outcome<kj::Own<DiskFile>> file) -> Outcome<kj::Own<DiskFile>> {
           if (!file.ok()) return file.err();
           return kj::Own<DiskFile>(kj::heap<ModelFile>(head_, kj::mv(*file), isSegment));
         });
   }
-  size_t openFilesMax() override { return disk_.openFilesMax(); }
-  kj::Promise<Errno> makeDirectory(kj::StringPtr name) override {
-    return disk_.makeDirectory(name);
-  }
-  kj::Promise<Outcome<kj::Array<kj::String>>> list(kj::StringPtr directory) override {
-    return disk_.list(directory);
-  }
-  kj::Promise<Errno> remove(kj::StringPtr name) override { return disk_.remove(name); }
-  kj::Promise<Errno> rename(kj::StringPtr from, kj::StringPtr to) override {
-    return disk_.rename(from, to);
-  }
-  kj::Promise<Errno> syncDirectory(kj::StringPtr directory) override {
-    return disk_.syncDirectory(directory);
-  }
-  Outcome<SpaceInfo> space() override { return disk_.space(); }
-  kj::Promise<kj::Own<Kv>> openKv(kj::StringPtr directory) override {
-    return disk_.openKv(directory);
-  }
-  kj::Promise<Errno> removeKv(kj::StringPtr directory) override {
-    return disk_.removeKv(directory);
-  }
-  kj::Own<SinceCell> sinceCell(const Uuid& store) override { return disk_.sinceCell(store); }
 
  private:
   Head& head_;
-  Disk& disk_;
 };
 
 uint64_t peakMemoryMiB() {
