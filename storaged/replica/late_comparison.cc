@@ -10,14 +10,15 @@ namespace {
 constexpr uint32_t kComparedBlocksAtOnce = 512;
 constexpr uint32_t kComparisonsPerWarning = 60;
 
-}  // namespace
-
 bool mayHaveLostWrite(const ListedBlock& late, const ListedBlock* served, uint64_t resumedIn) {
+  // served: the chain's replica; null: it has none. resumedIn: as Latecomer::epoch.
   if (served == nullptr) return true;
   if (late.digest == served->digest && late.state.length == served->state.length) return false;
   // A write since the chain resumed outranks the late replica, whatever it was built on.
   return served->state.at.epoch >= resumedIn || !older(late.state.at, served->state.at);
 }
+
+}  // namespace
 
 LateComparison::LateComparison(const ReplicaParts& parts, SetAsideShelf& shelf, Sources sources)
     : parts_(parts), shelf_(shelf), sources_(kj::mv(sources)) {

@@ -15,9 +15,6 @@
 
 namespace dfs {
 
-bool mayHaveLostWrite(const ListedBlock& late, const ListedBlock* served, uint64_t resumedIn);
-// served: the chain's replica; null: it has none. resumedIn: as Latecomer::epoch.
-
 class LateComparison final {
  public:
   struct Sources {

@@ -59,7 +59,6 @@ void LastCopyOracle::changed(uint32_t store, BlockId id, BlockStore& blocks) {
 void LastCopyOracle::checkDrop(uint32_t store, BlockId id, Block& block, const Copy& dropped) {
   auto leader = cluster_.leader();
   if (!leader || !cluster_.member(*leader)->queries().isNamed(id)) return;
-  ++checkedDrops_;
   for (auto& [other, copy] : block.copies) {
     if (!copy.isDamaged && (block.hasSafe(copy) || copy.digest == dropped.digest)) return;
   }

@@ -24,7 +24,6 @@ class LastCopyOracle {
   KJ_DISALLOW_COPY(LastCopyOracle);
 
   const std::vector<std::string>& violations() const { return violations_; }
-  uint64_t checkedDrops() const { return checkedDrops_; }
 
   // What happens at a store, as told by watchStore().
   using Versions = std::map<BlockId, BlockVersion>;
@@ -62,7 +61,6 @@ class LastCopyOracle {
   std::map<BlockId, Block> blocks_;
   std::map<uint32_t, std::set<BlockId>> unsynced_;
   std::vector<std::string> violations_;
-  uint64_t checkedDrops_ = 0;
 };
 
 kj::Own<BlockStore> watchStore(kj::Own<BlockStore> blocks, uint32_t store, LastCopyOracle& oracle);
