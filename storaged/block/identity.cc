@@ -5,6 +5,7 @@
 #include "storaged/block/identity.h"
 
 #include "common/base/checksum.h"
+#include "common/storage/whole_file.h"
 #include "storaged/tree/codec.h"
 #include "storaged/tree/mirrored_pages.h"
 
@@ -68,14 +69,7 @@ Task<IdentityFile> readEitherIdentity(Env& env) {
 
 Task<Errno> writeOneIdentity(Env& env, const char* name, IdentityFile file,
                              const char* draft = kNewName) {
-  auto bytes = file.bytes();
-  auto opened = co_await env.disk.open(draft, OpenMode::CREATE);
-  if (!opened.ok()) co_return opened.err();
-  auto err = co_await (*opened)->truncate(0);
-  if (err == Errno::OK) err = co_await (*opened)->writeAndSync(0, block::bytesOf(bytes));
-  if (err == Errno::OK) err = co_await env.disk.rename(draft, name);
-  if (err == Errno::OK) err = co_await env.disk.syncDirectory("");
-  co_return err;
+  return replaceFile(env.disk, name, draft, file.bytes());
 }
 
 Task<Errno> writeBothIdentities(Env& env, IdentityFile file) {

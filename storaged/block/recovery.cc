@@ -26,6 +26,7 @@ class Recovery {
 
   Task<Recovered> run() {
     co_await loadIndex();
+    co_await loadDeferredUnits();
     co_await loadLogs();
     if (!isLegacy()) loadDueUnits();
     if (isIndexOutdated()) {
@@ -63,6 +64,7 @@ class Recovery {
  private:
   bool isLegacy() const { return meta_.format <= kSingleSlotFormat; }
   Task<void> loadIndex();
+  Task<void> loadDeferredUnits();
   Task<void> loadLogs();
   void loadDueUnits();
   Task<void> replay();
@@ -114,6 +116,15 @@ Task<void> Recovery::loadIndex() {
              "the block index is empty, but there are blocks: the file index/data.mdb was lost or "
              "cut. This store is left as it is. Its data is on the other members of its chains: "
              "move the data directory away and start the daemon on an empty one");
+}
+
+Task<void> Recovery::loadDeferredUnits() {
+  auto err = co_await parts_.segments.loadDeferred();
+  // An older release has run since. It does not know them, and may have reused their places.
+  if (err == Errno::OK && !parts_.index.logHasSyncRecords())
+    err = co_await parts_.segments.discardDeferred();
+  KJ_REQUIRE(err == Errno::OK,
+             "the store's directory `deferred` is damaged: repair the file system", nameOf(err));
 }
 
 Task<void> Recovery::loadLogs() {

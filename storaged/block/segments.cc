@@ -31,6 +31,10 @@ kj::String segmentName(uint64_t segment) {
   return kj::str(name);
 }
 
+const char* directoryOf(uint64_t segment) {
+  return kindOf(segment) == kSumsKind ? "sums" : "segments";
+}
+
 uint64_t fileOffset(uint64_t slot, uint32_t offset) {
   return (slot - firstSlotIn(segmentOf(slot))) * bytesIn(slot) + offset;
 }
@@ -54,16 +58,50 @@ Task<Outcome<kj::Own<Segments::File>>> Segments::open(uint64_t segment, WhenFull
     auto err = co_await sync();
     if (err != Errno::OK) co_return err;
   }
-  auto& entry = files_[segment];
-  if (entry.get() == nullptr) entry = kj::refcounted<File>();
-  auto file = kj::addRef(*entry);
+  auto file = entryOf(segment);
   if (file->disk.get() != nullptr) co_return kj::mv(file);
   auto turn = co_await file->opening.alone();
   if (file->disk.get() != nullptr) co_return kj::mv(file);
   auto opened = co_await openOrMake(segment);
   if (!opened.ok()) co_return opened.err();
+  if (deferred_.has(segment)) {
+    auto err = co_await writeDeferred(segment, **opened);
+    if (err != Errno::OK) co_return err;
+  }
   file->disk = kj::mv(*opened);
   co_return kj::mv(file);
+}
+
+kj::Own<Segments::File> Segments::entryOf(uint64_t segment) {
+  auto& entry = files_[segment];
+  if (entry.get() == nullptr) entry = kj::refcounted<File>();
+  return kj::addRef(*entry);
+}
+
+Task<Outcome<bool>> Segments::defer(uint64_t segment, LoggedUnits units) {
+  auto file = entryOf(segment);
+  auto turn = co_await file->opening.alone();
+  if (file->disk.get() != nullptr) co_return false;
+  auto err = co_await deferred_.add(segment, kj::mv(units));
+  if (err != Errno::OK) co_return err;
+  co_return true;
+}
+
+Task<Errno> Segments::writeDeferred(uint64_t segment, DiskFile& file) {
+  auto units = co_await deferred_.read(segment);
+  auto buffer = kj::heapArray<kj::byte>(kUnitBytes);
+  for (const auto& unit : units) {
+    expandUnit(unit.second, buffer.begin());
+    auto err =
+        co_await file.write(fileOffset(unit.first.first, unit.first.second * kUnitBytes), buffer);
+    if (err != Errno::OK) co_return err;
+  }
+  auto err = co_await file.sync();
+  if (err != Errno::OK) co_return syncError_ = err;
+  // The file may have been made anew.
+  err = co_await env_.disk.syncDirectory(directoryOf(segment));
+  if (err == Errno::OK) err = co_await deferred_.remove(segment);
+  co_return err;
 }
 
 Task<Outcome<kj::Own<DiskFile>>> Segments::openOrMake(uint64_t segment) {
@@ -86,7 +124,7 @@ Task<Outcome<kj::Own<DiskFile>>> Segments::openOrMake(uint64_t segment) {
   if (!opened.ok()) co_return opened.err();
   unusable_.erase(segment);
   if ((*opened)->size() < kSegmentBytes) {
-    dirtyDirectories_.insert(kindOf(segment) == kSumsKind ? "sums" : "segments");
+    dirtyDirectories_.insert(directoryOf(segment));
     // Its full size at once: writes that extend a file go one at a time.
     auto err = Errno::OK;
     if (punches_) err = co_await (*opened)->truncate(kSegmentBytes);
@@ -119,7 +157,7 @@ Task<void> Segments::checkExpectedFiles() {
       // Not through open(), which would displace the files that are in use.
       auto name = segmentName(segment);
       auto file = co_await env_.disk.open(name, OpenMode::MUST_EXIST);
-      if (!file.ok() || (punches_ && (*file)->size() < kSegmentBytes))
+      if (!file.ok() || (punches_ && (*file)->size() < kSegmentBytes) || deferred_.has(segment))
         co_await tryToOpen(firstSlotIn(segment));
     }
     next = expected_.upper_bound(segment);

@@ -5,6 +5,7 @@
 //
 // A file that should have data and is missing or short is made anew; its units then fail their sums. One that cannot be opened, as with
 // a bad inode, is *unusable*: reads fail, writes return CORRUPT, and nothing new may be placed there. Both call for a scrub (B15).
+// Units that were deferred meanwhile are written and synced when it opens again, before any other use.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -12,6 +13,7 @@
 #include "common/async/waiting.h"
 #include "common/base/env.h"
 #include "common/base/unit_set.h"
+#include "storaged/block/deferred_units.h"
 #include "storaged/block/read_once.h"
 #include "storaged/block/shared_sync.h"
 #include "storaged/block/slots.h"
@@ -63,6 +65,11 @@ class Segments {
   bool isOpen(uint64_t slot) { return alreadyOpen(segmentOf(slot)).get() != nullptr; }
   Task<void> tryToOpen(uint64_t slot);  // afterwards isUnusable() is up to date
 
+  Task<Errno> loadDeferred() { return deferred_.load(); }  // before a file is opened
+  Task<Errno> discardDeferred() { return deferred_.removeAll(); }
+  Task<Outcome<bool>> defer(uint64_t segment, LoggedUnits units);
+  // Keeps them durably for an unusable file. False: it has become usable, so write them there.
+
   void markDirty(uint64_t slot) { dirty_.insert(segmentOf(slot)); }
   // At a start: a killed process has written there, and nobody knows whether it was synced.
   kj::Promise<Errno> sync() { return syncs_.next(); }
@@ -78,7 +85,9 @@ class Segments {
   enum class WhenFull { SYNC_AND_CLOSE, EXCEED };
   Task<Outcome<kj::Own<File>>> open(uint64_t segment, WhenFull whenFull = WhenFull::SYNC_AND_CLOSE);
   Task<Outcome<kj::Own<DiskFile>>> openOrMake(uint64_t segment);  // CORRUPT: it is unusable
+  Task<Errno> writeDeferred(uint64_t segment, DiskFile& file);
   Task<void> noteDamage(uint64_t segment, const char* what);
+  kj::Own<File> entryOf(uint64_t segment);
   kj::Own<File> alreadyOpen(uint64_t segment);  // or null
   size_t openLimit();
   bool closeOne();
@@ -92,6 +101,7 @@ class Segments {
   uint64_t fewerUntilMs_ = 0;
   const bool separatesExtents_;
   ReadOnce readOnce_{kPiecesRemembered};
+  DeferredUnits deferred_{env_.disk};
   std::map<uint64_t, kj::Own<File>> files_;
   uint64_t closeNext_ = 0;
   std::set<uint64_t> expected_;  // segments whose files must exist

@@ -52,13 +52,25 @@ Task<Errno> WriteBack::writeSome() {
     }
     auto err =
         co_await segments_.write(first.first, first.second * kUnitBytes, buffer.slice(0, bytes));
-    // These units share the fate of the others in an unusable file: they fail their sums.
-    if (err != Errno::OK && err != Errno::CORRUPT) co_return err;
+    if (err == Errno::CORRUPT) co_return co_await defer(segmentOf(first.first));
+    if (err != Errno::OK) co_return err;
   }
   auto err = co_await segments_.sync();
   if (err != Errno::OK) co_return err;
   due_.erase(due_.begin(), next);
   dueBytes_ -= done;
+  co_return Errno::OK;
+}
+
+Task<Errno> WriteBack::defer(uint64_t segment) {
+  auto first = due_.lower_bound({firstSlotIn(segment), 0});
+  auto end = due_.lower_bound({firstSlotIn(segment + 1), 0});
+  LoggedUnits units(first, end);
+  auto bytes = loggedBytes(units);
+  auto isDeferred = co_await segments_.defer(segment, kj::mv(units));
+  if (!isDeferred.ok() || !*isDeferred) co_return isDeferred.err();
+  due_.erase(first, end);
+  dueBytes_ -= bytes;
   co_return Errno::OK;
 }
 

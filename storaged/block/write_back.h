@@ -25,6 +25,8 @@ class WriteBack {
   // NO_SPACE, where the file system copies on write: call again. REQUIRES: the index that names them is durable.
 
  private:
+  Task<Errno> defer(uint64_t segment);  // all due units of an unusable file
+
   Segments& segments_;
   LoggedUnits recent_;
   LoggedUnits due_;
