@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "common/base/limits.h"
+#include "common/storage/whole_file.h"
 #include "storaged/block/scrub_mark.h"
 
 #include <algorithm>
@@ -95,7 +96,8 @@ void BadBlocks::startTending() {
   if (!std::exchange(tending_, true)) tasks_.add(tend());
 }
 
-void BadBlocks::markUnverified() {
+void BadBlocks::requireNewScrub() {
+  needsNewScrub_ = true;
   if (std::exchange(isUnverified_, true)) return;
   KJ_LOG(WARNING, "this store may have bad replicas that it has not found: it verifies all blocks");
   ++changes_;
@@ -104,13 +106,9 @@ void BadBlocks::markUnverified() {
   startTending();
 }
 
-void BadBlocks::requireNewScrub() {
-  needsNewScrub_ = true;
-  markUnverified();
-}
-
 void BadBlocks::scrubBegins() {
   needsNewScrub_ = false;
+  findsSinceScrub_ = 0;
 }
 
 void BadBlocks::scrubEnds() {
@@ -144,7 +142,7 @@ void BadBlocks::found(BlockId block) {
     auto known = bad_.find(block);
     if (known == bad_.end()) {
       note(block, {stored->at, false});
-      if (++findsSinceScrub_ >= kWideDamageBlocks) markUnverified();
+      if (++findsSinceScrub_ >= kWideDamageBlocks) requireNewScrub();
       found_.wake();
     }
     auto bad = stillBad(block);
@@ -317,17 +315,7 @@ Task<Errno> BadBlocks::writeList() {
   for (auto& [block, bad] : bad_) {
     text += std::to_string(block.value) + (bad.lost ? std::string(" ") + kLost : "") + "\n";
   }
-  auto opened = co_await env_.disk.open(kNewName, OpenMode::CREATE);
-  auto err = opened.err();
-  if (opened.ok()) {
-    auto& file = **opened;
-    err = co_await file.truncate(0);
-    if (err == Errno::OK) err = co_await file.write(0, kj::StringPtr(text.c_str()).asBytes());
-    if (err == Errno::OK) err = co_await file.sync();
-  }
-  if (err == Errno::OK) err = co_await env_.disk.rename(kNewName, kName);
-  if (err == Errno::OK) err = co_await env_.disk.syncDirectory("");
-  co_return err;
+  return replaceFile(env_.disk, kName, kNewName, kj::mv(text));
 }
 
 Task<void> BadBlocks::load() {

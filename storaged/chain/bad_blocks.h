@@ -101,7 +101,6 @@ class BadBlocks final {
   }
   void note(BlockId block, const Bad& now);
   void forget(BlockId block);
-  void markUnverified();
   void requireNewScrub();  // the one under way may have passed a bad block that is not listed
   Task<void> followDamagedFiles();
   void startTending();

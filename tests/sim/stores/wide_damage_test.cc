@@ -138,6 +138,19 @@ TEST(WideDamage, H13BadBlocksBeyondTheStoresListAreRepairedBeforeAReplicaIsDropp
   }
 }
 
+TEST(WideDamage, H13DamageThatArrivesBehindAScrubIsFoundByAnotherRound) {
+  WideDamage c(WideDamage::shapeOf(2));
+  c.putSmallFiles(100);
+  c.disk(0).setDelayUs(20'000, 20'000, 20'000, 20'000);
+  auto reads = c.disk(0).readCount();
+  c.scrub(0);
+  while (c.disk(0).readCount() < reads + 50) c.pass(10);
+  c.zeroSegments(0);
+  ASSERT_TRUE(c.comesToSay("STORE_UNVERIFIED"));
+  ASSERT_TRUE(c.reportsNoDamage());
+  EXPECT_EQ(c.badBlocksOnDisk(0), 0U);
+}
+
 TEST(WideDamage, H13AnUnreadableListOfBadBlocksCausesAScrub) {
   WideDamage c(WideDamage::shapeOf(2));
   c.putSmallFiles(5);
