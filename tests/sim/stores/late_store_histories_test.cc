@@ -1,6 +1,6 @@
 // A site loses power, one disk has dropped what it had confirmed, and the machines return one by one (C17).
 
-#include "tests/sim/history.h"
+#include "tests/sim/stripe_history.h"
 
 #include <rpc-schema/storage.capnp.h>
 
@@ -235,6 +235,32 @@ TEST(LateStores, OnlyWhatMayHaveALostWriteIsSetAside) {
   c.returnOfSound();
   EXPECT_EQ(c.setAside(), (Texts{"created", "rewritten 2"}));
   EXPECT_EQ(c.contents("rewritten"), "rewritten 4");
+}
+
+TEST(LateStores, AColdReplicaIsDecodedAndSetAside) {
+  auto shape = StripeHistory::shapeWith(4);
+  shape.resumeAfterMs = 10'000;
+  StripeHistory c(shape, 1);
+  c.makeCold({2, 1});
+  auto late = c.chainStores().at(0);
+  auto cold = c.expected;
+  c.powerCutAll();
+  c.startNames();
+  for (uint32_t i = 0; i < c.stores(); ++i) {
+    if (i != late) c.startStore(i);
+  }
+  for (uint32_t i = 0; i < c.clients(); ++i) c.startClient(i);
+  c.pass(35'000);
+  ASSERT_TRUE(c.reports("STORE_UNCOMPARED"));
+  ASSERT_EQ(c.overwrite(0, 100), Errno::OK);
+  c.pass(60'000);
+  c.startStore(late);
+  ASSERT_TRUE(c.eventually([&]() { return c.reports("VERSIONS_SET_ASIDE"); }));
+  EXPECT_TRUE(std::ranges::any_of(c.diskOf(late).files(), [&](const auto& path) {
+    return path.find("/set-aside/") != std::string::npos && !path.ends_with('/') &&
+           labelFromWire(c.diskOf(late).contents(path)).ends_with(cold);
+  }));
+  c.expectClean();
 }
 
 TEST(LateStores, NoTrimRaisesABlockAboveTheLatecomersWrite) {
