@@ -26,7 +26,8 @@ Task<void> SharedWorkload::writePiece(uint32_t client, uint32_t id) {
   KJ_DEFER(files_[file][number].busy = false);
   auto index = piece.writes.size();
   auto start = now();
-  piece.writes.push_back(Write{client, false, weakSince(client, start)});
+  piece.writes.push_back(
+      Write{client, false, weakSince(client, start), atRisk_.contains({client, file})});
   auto what = c.machine + " write " + std::to_string(file) + "/" + std::to_string(number) + " #" +
               std::to_string(index);
   now_[id] = what;
@@ -100,7 +101,9 @@ Task<void> SharedWorkload::syncFile(uint32_t client, uint32_t id) {
   auto err = co_await c.call(
       c.vfs->fsync(mounts_[client].inos[file], dataOnly, mounts_[client].handles[file]));
   writeResult(client, file, what, err);
-  if (err != Errno::OK || losses != everLosses() || weakSince(client, start)) co_return;
+  if (losses != everLosses() || weakSince(client, start)) co_return;
+  if (err == Errno::OK || err == Errno::IO) endRisk(client, file);
+  if (err != Errno::OK) co_return;
   if (!dataOnly) allFirm(client, names, tokens);
   if (file < kFiles) {
     for (size_t i = 0; i < least.size(); ++i) {
@@ -109,7 +112,7 @@ Task<void> SharedWorkload::syncFile(uint32_t client, uint32_t id) {
     }
   } else {
     for (size_t i = 0; i < records.size(); ++i) {
-      if (records[i].done && !records[i].weak) records_[i].firm = true;
+      if (records[i].mustExist()) records_[i].firm = true;
     }
   }
 }
@@ -129,7 +132,8 @@ Task<void> SharedWorkload::append(uint32_t client, uint32_t id) {
   auto& c = cluster_.client(client);
   auto index = records_.size();
   auto start = now();
-  records_.push_back({client, id, false, weakSince(client, start), false});
+  records_.push_back(
+      {client, id, false, weakSince(client, start), false, atRisk_.contains({client, kFiles})});
   auto what = c.machine + " append #" + std::to_string(index);
   now_[id] = what;
   auto& m = mounts_[client];
@@ -171,7 +175,7 @@ Task<void> SharedWorkload::readLog(uint32_t client, uint32_t id, std::string whe
     previous = index;
   }
   for (size_t i = 0; i < before.size(); ++i) {
-    bool must = before[i].firm || (before[i].done && !before[i].weak && !records_[i].weak);
+    bool must = before[i].firm || (before[i].mustExist() && !records_[i].weak);
     if (must && seen.count(i) == 0) journal_.fail(what + ": without #" + std::to_string(i));
     if (seen.count(i) != 0 && records_[i].client != client && lost_[client] == 0) {
       records_[i].firm = true;

@@ -53,7 +53,12 @@ void SharedWorkload::clientLossEnds(uint32_t client) {
 void SharedWorkload::storeLoss() {
   storesLost_ = true;
   cluster_.expectLostWrites();
-  for (uint32_t i = 0; i < cluster_.clients(); ++i) weaken(i);
+  for (uint32_t i = 0; i < cluster_.clients(); ++i) {
+    weaken(i);
+    for (uint32_t file = 0; file <= kFiles; ++file) {
+      if (weakenFile(i, file)) atRisk_.emplace(i, file);
+    }
+  }
   inFlightWeak_ = cluster_.world.time.nowNs();
 }
 
@@ -73,17 +78,30 @@ void SharedWorkload::finish(kj::Promise<void> promise) {
   }
 }
 
-void SharedWorkload::weakenFile(uint32_t client, uint32_t file) {
+bool SharedWorkload::weakenFile(uint32_t client, uint32_t file) {
+  bool any = false;
   if (file == kFiles) {
     for (auto& r : records_) {
-      if (r.client == client && !r.firm) r.weak = true;
+      if (r.client == client && !r.firm) any = r.weak = true;
     }
-    return;
+    return any;
   }
   for (auto& piece : files_[file]) {
     for (size_t i = piece.firm + 1; i < piece.writes.size(); ++i) {
-      if (piece.writes[i].client == client) piece.writes[i].weak = true;
+      if (piece.writes[i].client == client) any = piece.writes[i].weak = true;
     }
+  }
+  return any;
+}
+
+void SharedWorkload::endRisk(uint32_t client, uint32_t file) {
+  atRisk_.erase({client, file});
+  if (file == kFiles) {
+    for (auto& r : records_) r.atRisk = r.atRisk && r.client != client;
+    return;
+  }
+  for (auto& piece : files_[file]) {
+    for (auto& write : piece.writes) write.atRisk = write.atRisk && write.client != client;
   }
 }
 
@@ -254,9 +272,10 @@ Task<void> SharedWorkload::syncAll() {
     now_[0] = c.machine + " sync";
     auto err = co_await c.call(c.vfs->fsync(kRootInode, false));
     result(i, c.machine + " sync of everything", err, true);
+    for (uint32_t file = 0; file <= kFiles && err == Errno::OK; ++file) endRisk(i, file);
   }
   // Said once more by those who had been told of a loss, it holds for everything else.
-  for (auto& r : records_) r.firm = r.firm || (r.done && !r.weak);
+  for (auto& r : records_) r.firm = r.mustExist();
   auto names = set_;
   auto tokens = tokens_;
   for (uint32_t i = 0; i < cluster_.clients(); ++i) allFirm(i, names, tokens);

@@ -16,13 +16,15 @@
 // Thread: the simulator's. Owner: a run.
 // Invariants:
 //   1. A write that may be lost is marked (weak) before it can be, or when its writer gets EIO;
-//      fsync and another client's read make it firm. Everything that is not weak is demanded.
+//      fsync and another client's read make it firm. Everything that is not weak is demanded; what its writer has added to
+//      weak writes after a power cut, from when his fsync has reported no loss.
 //   2. The outcome of a call of a killed client is unknown; of every other it is OK, unless the
 //      client has ever been lost, the stores have ever lost data, or a disk is full. A loss at the stores never fails a read.
 
 #include "tests/sim/workload.h"
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -72,6 +74,8 @@ class SharedWorkload final : public Workload {
     uint32_t client = 0;
     bool done = false;  // acknowledged
     bool weak = false;
+    bool atRisk =
+        false;  // it follows a write that may be lost, and would be rolled back with it (Y13)
   };
 
   struct Piece {
@@ -81,7 +85,7 @@ class SharedWorkload final : public Workload {
 
     size_t least() const {
       for (size_t i = writes.size() - 1; i > firm; --i) {
-        if (writes[i].done && !writes[i].weak) return i;
+        if (writes[i].done && !writes[i].weak && !writes[i].atRisk) return i;
       }
       return firm;
     }
@@ -93,11 +97,17 @@ class SharedWorkload final : public Workload {
     bool done = false;
     bool weak = false;
     bool firm = false;
+    bool atRisk = false;  // as in Write
+
+    bool mustExist() const { return firm || (done && !weak && !atRisk); }
   };
 
   void finish(kj::Promise<void> promise);
   void weaken(uint32_t client);
-  void weakenFile(uint32_t client, uint32_t file);  // kFiles: the log
+  bool weakenFile(uint32_t client,
+                  uint32_t file);  // kFiles: the log. False: all its writes are firm
+  void endRisk(uint32_t client,
+               uint32_t file);  // its fsync has reported a loss, or that there was none
   void writeResult(uint32_t client, uint32_t file, const std::string& what, Errno err);
   bool weakSince(uint32_t client, uint64_t start);
   bool wasFull() const { return full_ > 0 || cluster_.world.time.nowNs() < fullUntilNs_; }
@@ -190,6 +200,8 @@ class SharedWorkload final : public Workload {
   Task<void> syncAll();
   Task<void> checkAll(std::string when);
 
+  std::set<std::pair<uint32_t, uint32_t>>
+      atRisk_;  // client and file: from a store loss until endRisk()
   SimCluster& cluster_;
   Journal& journal_;
   PolicyAdmin* const admin_;  // null: no policies

@@ -185,6 +185,19 @@ TEST(PowerCutHistories, Y13ARecallHandsOverOnlyWhatIsLeft) {
   c.expectLeft(file, "f", "3s");
 }
 
+TEST(PowerCutHistories, Y13AnAppendAfterALostOneGoesWithItAndItsWriterIsTold) {
+  CutHistory c;
+  auto file = c.synced("f", "sss");
+  c.markStores();
+  ASSERT_EQ(c.append(file.opened.handle, "new"), Errno::OK);
+  c.cutStores();
+  ASSERT_EQ(c.append(file.opened.handle, "later"), Errno::OK);
+  auto other = c.open(1, "f");
+  auto text = kj::heapArray<kj::byte>(asBytes(std::string("oo")));
+  ASSERT_TRUE(c.get(c.vfs(1).write(other, 0, kj::mv(text), {.append = true}, nullptr)).ok());
+  c.expectLeft(file, "f", "3s 2o");
+}
+
 TEST(PowerCutHistories, Y13WritesThatWaitedForTheStoresBuildOnNothingLost) {
   for (uint32_t lostBytes : {8000U, CutHistory::kBlock - 1000}) {
     CutHistory c;
