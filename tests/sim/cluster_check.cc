@@ -138,7 +138,9 @@ std::set<uint64_t> blocksOfUnnamedFiles(SimCluster& cluster) {
   for (auto use = store.from(meta::Table::BLOCK, meta::key(0)); use->valid(); use->next()) {
     InodeId ino(meta::keyNumber(use->key(), 1));
     bool isBeingFreed = store.anyInode(ino) == nullptr && store.trim(ino) != nullptr;
-    if (isBeingFreed || store.isOrphan(ino)) blocks.insert(meta::keyNumber(use->key(), 0));
+    bool isOnlyInHistory = store.anyInode(ino) != nullptr && store.inode(ino) == nullptr;
+    if (isBeingFreed || isOnlyInHistory || store.isOrphan(ino))
+      blocks.insert(meta::keyNumber(use->key(), 0));
   }
   return blocks;
 }
@@ -218,7 +220,7 @@ std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpect
             copy += " unsound";
         }
       }
-      // Verifying takes seconds, in which the unnamed files of an evicted session may be deleted.
+      // Verifying takes seconds, in which the unnamed files of an evicted session may be deleted, and history may expire.
       bool isSuspect = copy == "absent" || copy.ends_with("unsound");
       if (kept && isSuspect && ofUnnamed.contains(value)) kept = !isFreed(cluster, value);
       if (first.empty()) first = copy;

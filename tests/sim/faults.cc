@@ -506,8 +506,14 @@ void Faults::fullDisk() {
 void Faults::awaitSpaceReport(uint32_t i, uint64_t afterMs, bool wasRunning) {
   later(afterMs + kSpaceHeardMs, [this, i, wasRunning]() {
     if (fullDisks_ == 0) return;  // heal() has taken over
-    // A store that is down counts with its last report, and fallocate needs room at every member (R9).
-    if (!wasRunning || !cluster_.storeRuns(i)) return awaitSpaceReport(i, 0, cluster_.storeRuns(i));
+    // A store that is down or unreachable counts with its last report, and fallocate needs room at every member (R9).
+    bool reports = cluster_.storeRuns(i);
+    for (uint32_t name = 0; name < cluster_.nameservers(); ++name) {
+      auto server = cluster_.servers().at(name);
+      reports = reports && !cluster_.world.network.isCut(server, cluster_.storeName(i)) &&
+                !cluster_.world.network.isCut(cluster_.storeName(i), server);
+    }
+    if (!wasRunning || !reports) return awaitSpaceReport(i, 0, reports);
     --fullDisks_;
     workload_.fullDiskEnds();
   });
