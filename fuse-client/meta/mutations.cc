@@ -30,6 +30,7 @@ kj::Promise<Applied> Mutations::apply(Fill fill, kj::Maybe<uint64_t> onlyEra) {
   auto message = kj::heap<capnp::MallocMessageBuilder>(kCommandWords);
   auto command = message->initRoot<schema::Command>();
   fill(command);
+  oplog_.nameIsMadeAnew(command.getDo());
   if (onlyEra.orDefault(session_.era()) != session_.era()) return send(kj::mv(message), onlyEra);
   KJ_IF_MAYBE(answer, answerLocally(message)) return kj::mv(*answer);
   KJ_IF_MAYBE(learnt, leases_.learn(command)) {

@@ -1,6 +1,7 @@
 #include "fuse-client/meta/op_log.h"
 
 #include "common/posix/command_traits.h"
+#include "fuse-client/vfs/wire_forms.h"
 
 #include <algorithm>
 
@@ -155,6 +156,18 @@ void OpLog::takeOutcome(LoggedCommand& logged, Errno err, uint64_t index) {
 
 void OpLog::markLost(LoggedCommand& logged) {
   for (auto& one : logged.versions) unsynced_.markLost(one.ino);
+  if (auto name = keyOfNewName(logged.root().getDo())) unsynced_.markLost(name);
+}
+
+Task<Errno> OpLog::takeLostName(InodeId directory, std::string name) {
+  if (isReplaying()) co_await caughtUp();
+  auto err = Errno::OK;
+  if (inDoubt()) err = co_await durable();
+  co_return unsynced_.takeLost(keyOfName(directory, dataOf(name))) ? Errno::IO : err;
+}
+
+void OpLog::nameIsMadeAnew(schema::Command::Do::Reader what) {
+  if (auto name = keyOfNewName(what)) unsynced_.forget(name);
 }
 
 void OpLog::countLoss() {
@@ -195,6 +208,7 @@ void OpLog::addUnsynced(uint64_t index, schema::Command::Reader command, InodeId
   auto changed = traitsOf(command.getDo()).changed();
   if (changed.empty()) return;  // access times are not promised
   if (subject) changed.push_back(subject);
+  if (auto name = keyOfNewName(command.getDo())) changed.push_back(name);
   auto at = session_.term();
   at.index = index;
   for (auto ino : changed) unsynced_.add(at, ino);

@@ -64,6 +64,9 @@ class OpLog {
   bool takeLostChange(InodeId ino) { return unsynced_.takeLost(ino); }
   // Of that inode or in that directory; for kWholeMount, anywhere.
   bool takeUnreportedLoss();  // anywhere
+  Task<Errno> takeLostName(InodeId directory, std::string name);
+  // IO: this mount gave a file that name, and that was lost. Whatever has the name now is an older file.
+  void nameIsMadeAnew(schema::Command::Do::Reader what);  // before each command
   bool hasUnreportedLoss() const { return hasUnreportedLoss_; }
 
   void addClaims(Claims& claims) const;  // last: it replaces the claims on new inodes

@@ -1,9 +1,22 @@
 #include "fuse-client/meta/unsynced_changes.h"
 
+#include "common/base/checksum.h"
+
 #include <algorithm>
 #include <utility>
 
 namespace dfs {
+
+InodeId keyOfName(InodeId directory, Bytes name) {
+  return InodeId(checksum(name, directory.value) | uint64_t{1} << 63);
+}
+
+InodeId keyOfNewName(schema::Command::Do::Reader what) {
+  if (what.isRename())
+    return keyOfName(InodeId(what.getRename().getToParent()), what.getRename().getToName());
+  if (!what.isCreate() || what.getCreate().getKind() != schema::Kind::FILE) return {};
+  return keyOfName(InodeId(what.getCreate().getParent()), what.getCreate().getName());
+}
 
 void UnsyncedChanges::add(const Moment& at, InodeId ino) {
   auto& term = terms_[at.term];
@@ -81,6 +94,14 @@ bool UnsyncedChanges::takeLost(InodeId ino) {
   if (lost_.erase(ino) == 0) return false;
   if (!atRisk_.contains(ino)) recorder_.erase(RecordKind::LOST_CHANGE, ino.value);
   return true;
+}
+
+void UnsyncedChanges::forget(InodeId key) {
+  takeLost(key);
+  for (auto term = terms_.begin(); term != terms_.end();) {
+    term->second.changes.erase(key);
+    term = term->second.changes.empty() ? terms_.erase(term) : std::next(term);
+  }
 }
 
 // --- remounts and crashes ---

@@ -5,9 +5,11 @@
 // Thread: the loop's. Owner: OpLog.
 // Invariant: a change is forgotten only when the name server has confirmed it, or an fsync of its inode has reported its loss.
 
+#include "common/base/env.h"
 #include "common/cluster/moment.h"
 #include "fuse-client/vfs/recovery_table.h"
 
+#include <rpc-schema/command.capnp.h>
 #include <rpc-schema/mount_state.capnp.h>
 
 #include <map>
@@ -17,6 +19,10 @@
 namespace dfs {
 
 inline constexpr InodeId kWholeMount;  // counts as lost with any inode
+
+InodeId keyOfName(InodeId directory, Bytes name);  // stands for that entry here; no inode has it
+InodeId keyOfNewName(schema::Command::Do::Reader what);
+// Of the entry that a rename or the creation of a file makes; 0 for other commands.
 
 class UnsyncedChanges {
  public:
@@ -38,6 +44,7 @@ class UnsyncedChanges {
   void markAtRisk(InodeId ino);  // it is lost if this process dies
   void endRisk();
   bool takeLost(InodeId ino);
+  void forget(InodeId key);  // of a name that is made anew
 
   void save(schema::ClientState::Builder to) const;  // only the losses
   void restore(schema::ClientState::Reader from);

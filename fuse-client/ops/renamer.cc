@@ -54,6 +54,8 @@ Task<Errno> Renamer::flushAndRename(InodeId fromParent, std::string fromName, In
 Task<Errno> Renamer::sendRename(InodeId fromParent, std::string fromName, InodeId toParent,
                                 std::string toName, uint32_t flags, Caller caller,
                                 Precondition precondition) {
+  auto lost = co_await oplog_.takeLostName(fromParent, fromName);
+  if (lost != Errno::OK) co_return lost;
   auto moved = cache_.lookup(fromParent, fromName);
   auto losses = oplog_.losses();
   auto applied = co_await mutations_.apply([fromParent, fromName, toParent, toName, flags, caller,

@@ -445,5 +445,23 @@ TEST(PowerCutHistories, Y14ALossIsFoundAfterMoreChangesThanAMountRemembers) {
   EXPECT_EQ(c.sync(many), Errno::IO);
 }
 
+TEST(PowerCutHistories, Y14ASaveDoesNotPutAnOlderDraftInPlace) {
+  CutHistory c;
+  c.synced("paper", "ppp");
+  c.synced("draft", "");
+  c.markNames();
+  ASSERT_EQ(c.get(c.vfs(0).unlink(kRootInode, "draft", {})), Errno::OK);
+  c.makeWritten("draft", "nn");
+  c.cutNames();
+  c.pass(5'000);
+  EXPECT_EQ(c.get(c.vfs(0).rename(kRootInode, "draft", kRootInode, "paper", 0, {})), Errno::IO);
+  EXPECT_EQ(c.runs(1, "paper"), "3p");
+
+  ASSERT_EQ(c.get(c.vfs(0).unlink(kRootInode, "draft", {})), Errno::OK);
+  c.makeWritten("draft", "nn");
+  EXPECT_EQ(c.get(c.vfs(0).rename(kRootInode, "draft", kRootInode, "paper", 0, {})), Errno::OK);
+  EXPECT_EQ(c.runs(1, "paper"), "2n");
+}
+
 }  // namespace
 }  // namespace dfs
