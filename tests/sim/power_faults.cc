@@ -103,9 +103,12 @@ void Faults::failStoreFlush() {
   noteLostMemory();
   if (!calm()) return;
   // What the new process has taken from the page cache alone goes now.
+  loss = lossPossible(i);  // its new boot id makes clients give up what they have not synced (Y3)
+  if (loss && !quiet(workload_.beforeStoreLoss())) return;
   journal_.note("clean reboot of " + cluster_.storeName(i));
   cluster_.stopStore(i);
   disk.dropCaches();
+  if (loss) workload_.storeLoss();
   cluster_.startStore(i);
   noteStore(i);
   calm();
