@@ -33,7 +33,7 @@ case ${1:-} in
     command -v kubectl > /dev/null || packages+=(kubectl)
     [ "$1" = --tests ] || packages+=(mmdebstrap podman podman-compose runc netavark aardvark-dns iptables nftables)
     command -v promtool > /dev/null || packages+=(promtool)
-    packages+=(chromium chromium-driver python3-selenium unzip)
+    packages+=(chromium chromium-driver python3-selenium unzip libnss-sss)
     [ "$1" = --tests ] || packages+=(qemu-system-x86 kmod systemd samba samba-vfs-modules smbclient)
     ;;
   *)

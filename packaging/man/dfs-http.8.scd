@@ -94,9 +94,12 @@ gateways can therefore run behind a load balancer, without sticky sessions. SIGT
 # ACCOUNTS
 
 On a gateway that has the site's accounts, a token that was created for a user name follows that account within a minute. It has the
-account's current groups, and gets 401 once the name is gone or has another uid. An upload, archive or listing in progress fails if
+account's current groups, and gets 401 once the account has expired, or the name is gone or has another uid. An upload, archive or listing in progress fails if
 the account goes or loses a group. While the user database does not answer, such tokens get 503. A name given to *--anonymous* is
-followed too.
+followed too. The cache of SSSD or nscd adds to that minute.
+
+Expiry is taken from /etc/shadow, or from /run/dfs/account-expiry if the gateway may not read that. *dfs-account-expiry.timer* writes
+this file every 20 seconds, with *dfs token export-expiry*. A locked password alone ends no token.
 
 A gateway has the site's accounts once a token for an ordinary user (uid 1000 or above, except nobody and dfs) was created on its machine,
 or names an account that the machine has with the same uid. That is remembered in the cluster, for the machine's id and host name. The

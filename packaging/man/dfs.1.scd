@@ -1110,8 +1110,11 @@ of the cluster's root directory manages the tokens for that same user.
 	runs to completion. The token itself may be given as _ID_. Its logins, and the tokens that were created with it, end too.
 
 *dfs token revoke* *--user* _USER_ [_PATH_]
-	Revoke all tokens that were created for the name _USER_, even if the account is gone, and those created for ids with its uid. A number
+	Revoke all tokens that were created for the name _USER_, even if the account is gone, and all others with its uid. A number
 	selects all tokens with that uid. The exit code is 4 if there is none.
+
+*dfs token export-expiry*
+	As root: write the dates on which local accounts expire to /run/dfs/account-expiry, for a gateway that may not read /etc/shadow.
 
 # DFS DEV
 
@@ -1158,6 +1161,9 @@ file in /etc/dfs.
 *dfs config init* _ROLE_ [_KEY_=_VALUE_...]
 	Write a file that explains every setting and sets the given ones. An existing file is replaced only with *--force*; *--file -*
 	prints it.
+
+*dfs config data-dirs*
+	List the directories in which the servers that /etc/dfs configures keep data and backups. A systemd generator hides these from the gateway.
 
 # DFS VERSION
 

@@ -5,7 +5,7 @@
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "tools/dfs/verb.h"
-#include "tools/setup/config_file.h"
+#include "tools/setup/machine.h"
 
 #include <kj/encoding.h>
 #include <kj/io.h>
@@ -187,6 +187,12 @@ void addConfig(Tool& tool) {
   init->add_option("settings", request->values, "Settings to put in the file")
       ->type_name("KEY=VALUE");
   init->add_flag("--force", request->force, "Overwrite an existing file");
+  auto* directories =
+      verb->add_subcommand("data-dirs", "List the data directories of this machine's servers");
+  tool.setAction(directories, []() {
+    for (const auto& directory : configuredDataDirectories()) std::cout << directory << "\n";
+    return kExitOk;
+  });
 }
 
 }  // namespace dfs

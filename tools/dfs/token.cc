@@ -1,5 +1,6 @@
 // dfs token create|ls|revoke: who may use the gateways of a cluster.
 
+#include "common/host/whole_file.h"
 #include "common/net/trust.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
@@ -14,8 +15,10 @@
 #include <nlohmann/json.hpp>
 
 #include <pwd.h>
+#include <sys/stat.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <iostream>
 #include <set>
 
@@ -46,6 +49,8 @@ Task<void> createOne(State& state, const Caller& self, const TokenArguments& a) 
   auto identity = identityOf(a.word);
   if (!isOwnedBy(identity, self))
     failCommand(kExitDenied, "only root can create tokens for other users");
+  if (identity.isNamed() && lookUpAccount(a.word).isExpired)
+    failCommand(kExitDenied, "the account " + a.word + " has expired; `chage -E -1` renews it");
   if (self.uid != 0) identity.caller = self;  // with no group that it does not have
   identity.subtree = subtreeOf(a.subtree);
   identity.readOnly = a.readOnly;
@@ -119,7 +124,7 @@ std::set<uint32_t> uidsOf(const std::string& user, const std::vector<Token>& tok
 
 bool isTokenOf(const Identity& identity, const std::string& user, const std::set<uint32_t>& uids) {
   if (identity.user == user || std::to_string(identity.caller.uid) == user) return true;
-  return !identity.isNamed() && uids.contains(identity.caller.uid);
+  return uids.contains(identity.caller.uid);  // under whatever spelling
 }
 
 Task<void> revokeSome(State& state, const Caller& self, const TokenArguments& a) {
@@ -166,6 +171,20 @@ Task<void> asKeeper(Remote& remote, TokenWork work, TokenArguments a) {
   }
   State state(remote.tree().host());
   co_await work(state, self, a);
+}
+
+int exportExpiry() {
+  if (geteuid() != 0) failCommand(kExitDenied, "only root can read /etc/shadow; use sudo");
+  auto text = accountExpiryText();
+  auto directory = std::filesystem::path(kAccountExpiryFile).parent_path();
+  if (std::filesystem::create_directories(directory)) chmod(directory.c_str(), 0755);
+  // So that the file is never readable by others, nor unreadable for the gateway.
+  if (const auto* daemons = getpwnam("dfs")) {
+    KJ_SYSCALL(setegid(daemons->pw_gid));
+  }
+  umask(027);
+  replaceFile(kAccountExpiryFile, text);
+  return kExitOk;
 }
 
 int perform(Where where, TokenWork work, TokenArguments a) {
@@ -221,4 +240,8 @@ void dfs::addToken(Tool& tool) {
   revoke->add_option("--user", a->user, "Instead of an id: all tokens of this user name or uid")
       ->type_name("USER");
   does(revoke, gateway::revokeSome);
+
+  auto* expiry = token->add_subcommand("export-expiry",
+                                       "Tell this machine's gateway when local accounts expire");
+  tool.setAction(expiry, gateway::exportExpiry);
 }

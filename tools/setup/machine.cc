@@ -330,4 +330,22 @@ Machine::Machine(const SetupRequest& request)
   }
 }
 
+std::vector<std::string> configuredDataDirectories() {
+  std::vector<std::string> directories;
+  for (std::filesystem::path file : entriesOf(kConfigDirectory)) {
+    std::string stem = file.stem();
+    bool isStore = stem == "store" || stem.starts_with("store-");
+    if (file.extension() != ".toml" || (!isStore && stem != "name")) continue;
+    (void)kj::runCatchingExceptions([&]() {
+      ConfigFile config(isStore ? "store" : "name", stem);
+      directories.push_back(config.get("data", isStore ? kDefaultStoreData : defaultNameData()));
+      directories.push_back(config.get("backup_dir"));
+    });
+  }
+  std::erase_if(directories,
+                [](auto& path) { return !path.starts_with('/') || path.find('\n') != path.npos; });
+  std::ranges::sort(directories);
+  return directories;
+}
+
 }  // namespace dfs

@@ -39,4 +39,7 @@ struct Machine {
   std::string mountPoint;  // empty: none
 };
 
+std::vector<std::string> configuredDataDirectories();
+// Of the name server, its backups and the stores that /etc/dfs names. A file that its program would refuse is passed over.
+
 }  // namespace dfs

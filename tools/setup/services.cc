@@ -48,8 +48,9 @@ class Systemd final : public Services {
 
   void start(const Daemon& daemon) override {
     // "restart" does not wait for the pause of a unit that keeps failing.
-    if (runProgram({"systemctl", "restart", daemon.unit}).ok) return;
-    failCommand(kExitFailed, daemon.title() + " does not start: " + lastMessage(daemon));
+    if (!runProgram({"systemctl", "restart", daemon.unit}).ok)
+      failCommand(kExitFailed, daemon.title() + " does not start: " + lastMessage(daemon));
+    hideFromGateway(daemon.data());
   }
 
   void stop(const Daemon& daemon) override {
@@ -101,6 +102,15 @@ class Systemd final : public Services {
   }
 
  private:
+  static void hideFromGateway(const std::string& data) {
+    // dfs-generator writes this file. A gateway applies it when it starts.
+    const auto* hidden = "/run/systemd/generator/dfs-http.service.d/data-directories.conf";
+    if (readWholeFile(hidden).find("\"-" + data + "\"") != std::string::npos) return;
+    runProgram({"systemctl", "daemon-reload"});
+    if (runProgram({"systemctl", "is-active", "dfs-http"}).ok)
+      runProgram({"systemctl", "--no-block", "restart", "dfs-http"});
+  }
+
   static std::string journalOf(const std::string& unit) {
     // The unit's own last line: systemd's messages about it have another transport.
     auto last = runProgram({"journalctl", "--unit", unit, "--lines=1", "--output=cat", "--quiet",

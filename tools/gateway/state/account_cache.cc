@@ -9,8 +9,9 @@ std::optional<AccountState> accountStateOf(const Identity& identity) {
   auto account = lookUpAccount(identity.user);
   if (account.failed) return {};
   auto uid = identity.caller.uid;
-  if (account.caller && account.caller->uid == uid) return AccountState{kj::mv(account.caller)};
-  return AccountState{{}, !isInPasswdFile(identity.user, uid).value_or(true)};
+  if (account.caller && account.caller->uid != uid) account = {};
+  return AccountState{kj::mv(account.caller), !isInPasswdFile(identity.user, uid).value_or(true),
+                      account.isExpired};
 }
 
 }  // namespace

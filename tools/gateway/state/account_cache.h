@@ -20,7 +20,8 @@ inline constexpr uint64_t kAccountStaleMs = 30'000;  // and one this old is not 
 
 struct AccountState {
   std::optional<Caller> caller;  // none: no account has both that name and that uid
-  bool leftPasswdFile = false;   // then: /etc/passwd certainly lacks it
+  bool leftPasswdFile = false;   // /etc/passwd certainly lacks it
+  bool isExpired = false;
 };
 
 class AccountCache final : private kj::TaskSet::ErrorHandler {

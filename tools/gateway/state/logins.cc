@@ -21,6 +21,8 @@ bool isSiteAccount(const Identity& identity) {
 Identity withAccount(Identity identity, const std::optional<AccountState>& account) {
   if (!account) refuse(503, "the gateway's user database does not answer; try again");
   if (!account->caller) refuseLostAccount(identity);
+  if (account->isExpired)
+    refuse(401, "the account " + identity.user + " has expired; ask an administrator");
   identity.caller = *account->caller;
   return identity;
 }
@@ -63,9 +65,18 @@ Task<std::optional<AccountState>> Logins::inspect(Token token, uint64_t ageMsMax
     hasSiteAccounts_ = true;
     co_await record(database_);
   }
+  if (account && account->caller && !std::exchange(hasCheckedExpiry_, true) &&
+      !knowsAccountExpiry())
+    KJ_LOG(WARNING,
+           "tokens of expired accounts keep working: run `dfs token export-expiry` as root each "
+           "minute");
+  if (!isFromHere(token) || !token.inPasswdFile || !account || !account->leftPasswdFile)
+    co_return account;
+  // From a directory's "not found" nothing follows for ever: it may be out of reach.
+  if (account->caller) co_await record(token.origin() + kMovedAccountSuffix);
+  auto hasMoved = co_await state_.read(Shelf::ACCOUNTS, token.origin() + kMovedAccountSuffix);
   // useradd gives the next user of that name the same uid, more often than not.
-  if (isFromHere(token) && token.inPasswdFile && account && account->leftPasswdFile)
-    co_await record(token.origin());
+  if (!account->caller && !hasMoved) co_await record(token.origin());
   co_return account;
 }
 

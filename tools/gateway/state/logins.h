@@ -39,6 +39,7 @@ class Logins {
   std::map<uint32_t, std::string> tokenUsers_;
   bool hasSiteAccounts_ = false;  // never becomes false again
   bool surveyed_ = false;
+  bool hasCheckedExpiry_ = false;
 };
 
 }  // namespace dfs::gateway

@@ -188,8 +188,11 @@ Task<void> revokeTokens(State& state, std::set<std::string> hashes, uint32_t byU
   for (auto& hash : hashes) co_await state.erase(Shelf::TOKENS, hash, byUid);
   co_await state.sync();
   for (auto& hash : hashes) {
-    auto deleted = co_await state.read(Shelf::ACCOUNTS, hash);
-    if (deleted) co_await state.erase(Shelf::ACCOUNTS, hash);
+    std::array names{hash, hash + kMovedAccountSuffix};
+    for (auto& name : names) {
+      auto fact = co_await state.read(Shelf::ACCOUNTS, name);
+      if (fact) co_await state.erase(Shelf::ACCOUNTS, name);
+    }
   }
   auto tokens = co_await storedTokens(state);
   for (auto& token : tokens) {

@@ -19,6 +19,7 @@ inline constexpr size_t kTokenAncestorsMax = 4;
 inline constexpr size_t kTokensPerLevelMax = 100;       // below one from `dfs token create`
 inline constexpr size_t kTokensPerBranchLevelMax = 10;  // below any other
 inline constexpr size_t kTokenLabelBytesMax = 64;
+inline constexpr const char* kMovedAccountSuffix = ".moved";  // of a record in Shelf::ACCOUNTS
 
 struct Token {
   std::string hash;
