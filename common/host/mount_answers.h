@@ -1,9 +1,13 @@
 #pragma once
-// Whether a mount answers. The kernel tells attributes for a while after its end, so the mount itself is asked.
+// Questions to a mount, which may be dead or stopped. The kernel tells attributes for a while after its end, so the mount itself is asked.
 //
 // Thread: any, outside event loops.
 
+#include "common/host/mounts.h"
+
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 
 namespace dfs {
@@ -13,6 +17,12 @@ int deadBy(const std::string& mountpoint);
 
 enum class Answer { YES, NO, NONE };
 Answer answerOf(const std::string& mountpoint, uint32_t limitMs);
-// By a process of its own, which can be killed if it waits for ever.
+// This and the following ask by a process of their own, which is killed if it waits for too long.
+
+std::string askDescription(const MountLine& mount, uint32_t limitMs);
+// Its kDescriptionName. Empty: it is silent, dead, or of 0.11.0 or older.
+
+std::optional<int> flushMount(const MountLine& mount, const std::function<bool(uint64_t)>& goesOn);
+// fsync(2) of its root: 0 or the errno. None: `goesOn` has said no, given the milliseconds so far.
 
 }  // namespace dfs

@@ -2,7 +2,7 @@
 
 #include "common/host/key_directory.h"
 #include "common/host/launch.h"
-#include "common/host/mounts.h"
+#include "common/host/mount_answers.h"
 #include "common/host/whole_file.h"
 #include "common/text/name_text.h"
 
@@ -23,7 +23,9 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kNoteBytesMax = 64 << 10;
+constexpr uint32_t kAskMountMs = 2'000;
 constexpr const char* kUnconfirmed = "unconfirmed";
+constexpr const char* kInstance = "instance";
 
 std::string directoryOfUser(uint32_t uid) {
   return uid == 0 ? "/run/dfs/mounts" : "/tmp/dfs-mounts-" + std::to_string(uid);
@@ -55,14 +57,16 @@ nlohmann::json readNote(int file) {
   return parsed(text);
 }
 
-kj::Maybe<MountNote> noteIn(int file) {
-  auto json = readNote(file);
+kj::Maybe<MountNote> noteIn(const nlohmann::json& json, uint64_t device) {
   if (!json.is_object()) return nullptr;
   auto place = json.find("path"), pid = json.find("pid"), names = json.find("nameservers");
   if (place == json.end() || !place->is_string()) return nullptr;
   if (pid == json.end() || !pid->is_number_integer()) return nullptr;
   if (names == json.end() || !names->is_array()) return nullptr;
   MountNote note;
+  note.device = device;
+  auto born = json.find("born");
+  if (born != json.end() && born->is_number_unsigned()) note.born = born->get<uint64_t>();
   note.path = place->get<std::string>();
   note.pid = pid->get<int32_t>();
   for (auto& name : *names) {
@@ -87,6 +91,12 @@ kj::Maybe<MountNote> noteIn(int file) {
   return kj::mv(note);
 }
 
+bool listens(int32_t pid, const std::string& socket) {
+  // In that process's network namespace. A connection would make it log a failed remount.
+  auto sockets = readWholeFile("/proc/" + std::to_string(pid) + "/net/unix");
+  return sockets.find(" " + socket + "\n") != std::string::npos;
+}
+
 }  // namespace
 
 std::string keyDirectoryInUse() {
@@ -99,20 +109,26 @@ void useKeyDirectory(const std::string& directory) {
   if (!directory.empty()) setenv(kKeysVariable, directory.c_str(), 1);
 }
 
-void writeMountNote(const MountNote& note) {
-  std::error_code ec;
-  auto directory = ownDirectory();
-  fs::create_directories(directory, ec);
-  if (!isTrusted(directory)) return;
+std::string toJson(const MountNote& note) {
   nlohmann::json json = {{"device", note.device},           {"path", note.path},
                          {"nameservers", note.nameservers}, {"pid", note.pid},
                          {"subdir", note.subdir},           {"words", note.words}};
   json["keys"] = note.keys;
   json["top"] = note.top;
+  json["born"] = note.born;
   if (note.supervisor != 0) json["supervisor"] = note.supervisor;
+  json[kInstance] = instanceOfMount(note.device);
   json[kUnconfirmed] = true;
+  return dumped(json);
+}
+
+void writeMountNote(const MountNote& note) {
+  std::error_code ec;
+  auto directory = ownDirectory();
+  fs::create_directories(directory, ec);
+  if (!isTrusted(directory)) return;
   auto written = kj::runCatchingExceptions(
-      [&]() { replaceFile(fileOf(directory, note.device), dumped(json) + "\n"); });
+      [&]() { replaceFile(fileOf(directory, note.device), toJson(note) + "\n"); });
   (void)written;  // best effort
   if (geteuid() != 0) return;
   // Every user of the mount needs it, whatever root's umask is.
@@ -120,38 +136,52 @@ void writeMountNote(const MountNote& note) {
   chmod(fileOf(directory, note.device).c_str(), 0644);
 }
 
-kj::Maybe<MountNote> mountNoteAt(uint64_t device) {
-  // A mount that was killed leaves its note, and its number may be another user's by now: the last note counts.
-  kj::Maybe<MountNote> last;
-  fs::file_time_type writtenLast = fs::file_time_type::min();
-  for (auto& directory : {std::string("/run/dfs/mounts"), ownDirectory()}) {
-    if (!isTrusted(directory)) continue;
-    auto file = fileOf(directory, device);
-    std::error_code ec;
-    auto written = fs::last_write_time(file, ec);
-    if (ec || written <= writtenLast) continue;
-    KJ_IF_MAYBE(note, noteIn(openNote(file, O_RDONLY))) {
-      note->device = device;
-      last = kj::mv(*note);
-      writtenLast = written;
-    }
-  }
-  return last;
+kj::Maybe<MountNote> askMountNote(const MountLine& mount) {
+  return noteIn(parsed(askDescription(mount, kAskMountMs)), makedev(mount.major, mount.minor));
 }
 
-OpenMountNote::OpenMountNote(uint64_t device, uint32_t owner) {
+kj::Maybe<MountNote> mountNoteOf(const MountLine& mount) {
+  // Another user's mount could name any cluster and any directory in it.
+  if (mount.owner != 0 && mount.owner != geteuid()) return nullptr;
+  OpenMountNote file(makedev(mount.major, mount.minor), mount.owner);
+  auto evidence = file.evidence();
+  if (evidence == OpenMountNote::Evidence::INSTANCE) return file.read();
+  auto told = askMountNote(mount);
+  return told == nullptr && evidence == OpenMountNote::Evidence::PROCESS ? file.read() : told;
+}
+
+OpenMountNote::OpenMountNote(uint64_t device, uint32_t owner) : device_(device), owner_(owner) {
   auto directory = directoryOfUser(owner);
   if (!isTrusted(directory, owner)) return;
   file_ = openNote(fileOf(directory, device), owner == geteuid() ? O_RDWR : O_RDONLY);
+  if (file_.get() < 0) file_ = openNote(fileOf(directory, device), O_RDONLY);  // a read-only mount
+}
+
+kj::Maybe<MountNote> OpenMountNote::read() const {
+  return noteIn(readNote(file_), device_);
 }
 
 int32_t OpenMountNote::pid() const {
-  KJ_IF_MAYBE(note, noteIn(file_)) return note->pid;
-  return 0;
+  return read().orDefault(MountNote()).pid;
+}
+
+OpenMountNote::Evidence OpenMountNote::evidence() const {
+  auto json = readNote(file_);
+  auto note = noteIn(json, device_).orDefault(MountNote());
+  if (note.nameservers.empty()) return Evidence::NONE;
+  if (json.contains(kInstance)) {
+    auto present = instanceOfMount(device_);
+    return !present.empty() && json[kInstance] == present ? Evidence::INSTANCE : Evidence::NONE;
+  }
+  // The oldest releases have no such socket.
+  auto socket = remountSocket(device_, owner_);
+  bool serves =
+      bornAt(note.pid) != 0 && (access(socket.c_str(), F_OK) != 0 || listens(note.pid, socket));
+  return serves || awaitsRecovery() ? Evidence::PROCESS : Evidence::NONE;
 }
 
 bool OpenMountNote::awaitsRecovery() const {
-  KJ_IF_MAYBE(note, noteIn(file_)) return bornAt(note->pid) == 0 && bornAt(note->supervisor) != 0;
+  KJ_IF_MAYBE(note, read()) return bornAt(note->pid) == 0 && bornAt(note->supervisor) != 0;
   return false;
 }
 
@@ -185,9 +215,7 @@ bool areClosedSockets(const std::vector<std::string>& nameservers) {
 }
 
 kj::Maybe<MountNote> mountNoteOf(const std::string& path) {
-  KJ_IF_MAYBE(mount, dfsMountHolding(mountPath(path))) {
-    return mountNoteAt(makedev(mount->major, mount->minor));
-  }
+  KJ_IF_MAYBE(mount, dfsMountHolding(mountPath(path))) return mountNoteOf(*mount);
   return nullptr;
 }
 

@@ -1,11 +1,14 @@
 #pragma once
-// What a live mount leaves behind for the tools: which cluster it belongs to. One small file for each, named by the device number
-// that stat() shows, in /run/dfs/mounts (or, without root, in a directory of the user's own below /tmp).
+// What a mount tells the tools: which cluster it belongs to. It answers that itself (kDescriptionName). For when it is stopped or dead,
+// it also leaves a small file, named by the device number that stat() shows, in /run/dfs/mounts (or, without root, in a directory of
+// the user's own below /tmp).
 //
-// The names belong to the mount that has the number, which the kernel reuses as soon as a mount is gone. So an ending mount touches
-// no name: it invalidates its note through a descriptor, and the next mount with that number replaces note and sockets.
+// The kernel reuses a number as soon as a mount is gone, so a file counts only if it names the present instanceOfMount(). An ending
+// mount touches no name: it invalidates its note through a descriptor, and the next mount with that number replaces note and sockets.
 //
 // Thread: any; blocking, small.
+
+#include "common/host/mounts.h"
 
 #include <kj/io.h>
 
@@ -25,6 +28,7 @@ struct MountNote {
   std::string keys = {};           // its keyDirectoryInUse()
   uint64_t top = 0;                // its Vfs::top(), from which `subdir` counts; 0: not known
   int32_t supervisor = 0;          // with `-o recover`, the process that replaces a dead `pid`
+  uint64_t born = 0;               // bornAt(pid); 0: not known
 };
 
 std::string keyDirectoryInUse();
@@ -32,23 +36,30 @@ std::string keyDirectoryInUse();
 void useKeyDirectory(const std::string& directory);
 // For this process and those that it starts; an empty one changes nothing. REQUIRES: there is no other thread yet.
 
-void writeMountNote(
-    const MountNote&
-        note);  // best effort: a mount without one works, only the tools need --nameserver
-kj::Maybe<MountNote> mountNoteOf(const std::string& path);
-// Of the mount in which `path` lies. Asks the kernel only, never the mount: its servers may be away.
-kj::Maybe<MountNote> mountNoteAt(uint64_t device);
+std::string toJson(const MountNote& note);
+void writeMountNote(const MountNote& note);  // best effort
+kj::Maybe<MountNote> mountNoteOf(const MountLine& mount);
+// Of root's mounts and this user's. Without a valid file it asks the mount, for two seconds at most, so a mount must not call it.
+kj::Maybe<MountNote> mountNoteOf(const std::string& path);  // of the mount in which that lies
+kj::Maybe<MountNote> askMountNote(const MountLine& mount);  // whoever's it is: it may lie
 
 class OpenMountNote {
   // Tells `dfs umount` how a mount's process ended. Both keep the note open: after the unmount its name may belong to a new mount.
  public:
   OpenMountNote(uint64_t device, uint32_t owner);
-  int32_t pid() const;  // 0 without a note
+  kj::Maybe<MountNote> read() const;  // whichever mount has written it
+  int32_t pid() const;                // 0 without a note
+  enum class Evidence { NONE, PROCESS, INSTANCE };
+  Evidence evidence() const;
+  // That it is the present mount's. PROCESS: it is of 0.11.0 or older, and names no instance, but its process still listens for
+  // remounts of that device. The mount's own answer overrules that.
   bool awaitsRecovery() const;  // its process is dead, and a successor will replace the note
   void retire(int32_t writer, bool saved);  // if that process wrote it, it no longer counts as a note
   bool awaitsConfirmation() const;  // false for an older mount, which never confirms
 
  private:
+  uint64_t device_;
+  uint32_t owner_;
   kj::AutoCloseFd file_;
 };
 

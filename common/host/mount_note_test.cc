@@ -13,19 +13,24 @@ namespace {
 
 constexpr uint64_t kNoDevice = 0xfffffffffff1;
 
+kj::Maybe<MountNote> noteOfNoDevice() {
+  return OpenMountNote(kNoDevice, geteuid()).read();
+}
+
 TEST(MountNote, IsReadAsItWasWrittenUntilItIsRetired) {
   auto latin = std::string("/mnt/a b\n") + "\xe9";
   writeMountNote({kNoDevice, latin, {"host:1", "unix:/x"}, 42, "/sub", {"soft"}});
-  auto note = KJ_ASSERT_NONNULL(mountNoteAt(kNoDevice));
+  auto note = KJ_ASSERT_NONNULL(noteOfNoDevice());
   EXPECT_EQ(note.path, latin);
   EXPECT_EQ(note.nameservers, (std::vector<std::string>{"host:1", "unix:/x"}));
   EXPECT_EQ(note.pid, 42);
+  EXPECT_EQ(OpenMountNote(kNoDevice, geteuid()).evidence(), OpenMountNote::Evidence::NONE);
   EXPECT_EQ(note.subdir, "/sub");
   EXPECT_EQ(note.words, std::vector<std::string>{"soft"});
   OpenMountNote(kNoDevice, geteuid()).retire(43, true);  // the number was another mount's before
-  EXPECT_FALSE(mountNoteAt(kNoDevice) == nullptr);
+  EXPECT_FALSE(noteOfNoDevice() == nullptr);
   OpenMountNote(kNoDevice, geteuid()).retire(42, true);
-  EXPECT_TRUE(mountNoteAt(kNoDevice) == nullptr);
+  EXPECT_TRUE(noteOfNoDevice() == nullptr);
   EXPECT_TRUE(mountNoteOf("/nonexistent/file") == nullptr);
 }
 
@@ -34,7 +39,7 @@ TEST(MountNote, AnEndingMountLeavesTheNoteOfItsSuccessor) {
   OpenMountNote ending(kNoDevice, geteuid());
   writeMountNote({kNoDevice, "/new", {"host:1"}, 43, "", {}});
   ending.retire(42, true);
-  EXPECT_EQ(mountNoteAt(kNoDevice).orDefault(MountNote()).pid, 43);
+  EXPECT_EQ(noteOfNoDevice().orDefault(MountNote()).pid, 43);
   OpenMountNote(kNoDevice, geteuid()).retire(43, true);
 }
 
@@ -44,7 +49,7 @@ TEST(MountNote, ARetiredOneStillTellsWhetherAllWasSaved) {
     OpenMountNote watching(kNoDevice, geteuid());
     OpenMountNote(kNoDevice, geteuid()).retire(42, saved);
     EXPECT_EQ(watching.awaitsConfirmation(), !saved);
-    EXPECT_TRUE(mountNoteAt(kNoDevice) == nullptr);
+    EXPECT_TRUE(noteOfNoDevice() == nullptr);
   }
 }
 
@@ -56,7 +61,7 @@ TEST(MountNote, OneThatSomebodyHasSpoiltCountsAsNone) {
   for (auto text : {"", "[]", "{\"nameservers\": 3}", "{\"nameservers\": [1]}",
                     "{\"nameservers\": [\"a\"], \"path\": 3}"}) {
     std::ofstream(file) << text;
-    EXPECT_TRUE(mountNoteAt(kNoDevice) == nullptr) << text;
+    EXPECT_TRUE(noteOfNoDevice() == nullptr) << text;
   }
   remove(file.c_str());
 }

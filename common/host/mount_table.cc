@@ -59,6 +59,7 @@ std::vector<MountInfoEntry> parseMountInfo(const std::string& text) {
     mount.major = major(mnt_fs_get_devno(entry));
     mount.minor = minor(mnt_fs_get_devno(entry));
     mount.owner = strtoul(superblockOption(entry, "user_id").value_or("0").c_str(), nullptr, 10);
+    mount.group = strtoul(superblockOption(entry, "group_id").value_or("0").c_str(), nullptr, 10);
     mount.point = tableField(mnt_fs_get_target(entry));
     mount.root = tableField(mnt_fs_get_root(entry));
     if (mount.root == "/") mount.root.clear();

@@ -7,6 +7,8 @@
 #include <limits.h>
 #include <signal.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -151,10 +153,19 @@ std::vector<MountLine> dfsMounts() {
   return found;
 }
 
+std::string instanceOfMount(uint64_t device) {
+  // Each FUSE mount has a device for its read-ahead, as long as its superblock lives. sysfs reuses no inode number.
+  auto path =
+      "/sys/class/bdi/" + std::to_string(major(device)) + ":" + std::to_string(minor(device));
+  struct stat st {};
+  if (stat(path.c_str(), &st) != 0) return "";
+  std::string boot;
+  std::getline(std::ifstream("/proc/sys/kernel/random/boot_id"), boot);
+  return boot + "/" + std::to_string(st.st_ino);
+}
+
 bool isMountedAnywhere(const MountLine& mount) {
-  // Each FUSE mount has a device for its read-ahead, as long as its superblock lives.
-  auto device = "/sys/class/bdi/" + std::to_string(mount.major) + ":" + std::to_string(mount.minor);
-  return access(device.c_str(), F_OK) == 0;
+  return !instanceOfMount(makedev(mount.major, mount.minor)).empty();
 }
 
 int detachMount(const std::string& path, bool lazy) {

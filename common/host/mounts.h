@@ -20,7 +20,7 @@ std::string mountPath(const std::string& given, const LinkCheck& check = {});
 
 struct MountLine {
   uint32_t major = 0, minor = 0;  // the device number that stat() shows there
-  uint32_t owner = 0;             // who has mounted it, if it is a FUSE mount
+  uint32_t owner = 0, group = 0;  // who has mounted it, if it is a FUSE mount
   std::string point;
   std::string
       root;  // of the file system, where it begins: of a bind mount a directory of it; empty: all of it
@@ -48,10 +48,16 @@ bool isMountedAnywhere(const MountLine& mount);
 // Whether the kernel still has that file system: at another directory, in another mount namespace (a container), or detached and in
 // use. False also where /sys does not tell.
 
+std::string instanceOfMount(uint64_t device);
+// Differs for each file system that has had that device number on this machine. Empty if none has it, or /sys does not tell.
+
 int detachMount(const std::string& path, bool lazy);
 // Unmounts it: as root by itself, otherwise through fusermount3. 0, or the errno (EBUSY: it is used, and `lazy` is false; EPERM:
 // it is somebody else's; ENOPKG: there is no fusermount3).
 // Blocks while the kernel writes back, so the one who serves the mount must not call it from the thread that serves.
+
+inline constexpr const char* kDescriptionName = "system.dfs.mount";
+// The extended attribute, of any of its inodes, in which a mount tells its MountNote. It needs no server for that.
 
 inline constexpr const char* kStatisticsName = "system.dfs.stats";
 inline constexpr const char* kLockHoldersName = "system.dfs.lock-holders";  // the same, with those

@@ -95,6 +95,7 @@ class FuseOps {
   void setMaxRead(uint32_t bytes) { maxRead_ = bytes; }  // the mount option, which INIT must repeat
   uint32_t maxRead() const { return maxRead_; }
   void setSelinux(bool mayBeOn) { maySelinuxBeOn_ = mayBeOn; }  // on this machine
+  void setDescription(std::string json) { description_ = kj::mv(json); }  // for kDescriptionName
   status::Mount statistics();
   // For kStatisticsName.
   void count(const fuse_ctx& caller, const LoadCounts& counts) {
@@ -137,7 +138,9 @@ class FuseOps {
   uint32_t maxRead_ = 0;
   bool maySelinuxBeOn_ = true;
   DirectoryPlaces places_;
+  RenameGuard renames_{vfs_, callers_};
   NameListings nameListings_;
+  std::string description_;
   Errno unreportedSyncError_ = Errno::OK;
   Serving serving_;
   RequestPacer pacer_{vfs_, serving_.timer, callers_};

@@ -2,6 +2,7 @@
 #include "common/posix/xattr.h"
 #include "fuse-client/fuse/ops.h"
 #include "fuse-client/vfs/old_xattrs.h"
+#include "fuse-client/vfs/wire_forms.h"
 
 #include <sys/xattr.h>
 
@@ -57,6 +58,11 @@ status::Mount FuseOps::statistics() {
 }
 
 Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t room) {
+  if (name == kDescriptionName && !description_.empty()) {
+    if (room == 0) co_return r.room(description_.size());
+    if (description_.size() > room) co_return r.error(Errno::RANGE);
+    co_return r.data(dataOf(description_));
+  }
   if (ino == vfs_.root() &&
       (name == kStatisticsName || name == kStatisticsOldName || name == kLockHoldersName)) {
     auto mount = statistics();

@@ -1,8 +1,9 @@
 #include "fuse-client/meta/metadata_replay.h"
 
 #include "common/posix/command_traits.h"
-#include "common/posix/inode_rules.h"
 #include "common/posix/touched.h"
+#include "fuse-client/meta/net_effect.h"
+#include "fuse-client/vfs/wire_forms.h"
 
 #include <algorithm>
 

@@ -39,7 +39,7 @@ std::string accountOf(uid_t uid, std::istream& subordinateIds) {
 
 Deputies::Deputies(uint64_t device, uint64_t rootInode)
     : device_(std::to_string(device)), rootInode_(std::to_string(rootInode)) {
-  KJ_REQUIRE(mountNoteAt(device) != nullptr, "the mount has no note");
+  KJ_REQUIRE(OpenMountNote(device, 0).pid() == getpid(), "the mount has no note");
   listener_ = listenUnix(deputySocket(device), 0666);
 }
 

@@ -5,6 +5,7 @@
 #include "common/base/limits.h"
 #include "common/host/descriptors.h"
 #include "common/host/group_memory.h"
+#include "common/host/launch.h"
 #include "common/host/mount_answers.h"
 #include "common/host/mounts.h"
 #include "common/host/own_address.h"
@@ -205,7 +206,7 @@ void Mount::startGuard() {
   KJ_IF_MAYBE(control, openFuseControl(minor(device_))) guard_.watch(*control);
 }
 
-void Mount::publishNote() {
+MountNote Mount::describe() {
   auto words = options_.words;
   if (options_.readOnly) words.push_back("ro");
   MountNote note{device_,  options_.mountpoint, options_.nameservers,
@@ -213,7 +214,13 @@ void Mount::publishNote() {
   note.keys = keyDirectoryInUse();
   note.top = vfs_->top().value;
   if (recovers()) note.supervisor = getppid();
-  writeMountNote(note);
+  note.born = bornAt(getpid());
+  ops_.setDescription(toJson(note));
+  return note;
+}
+
+void Mount::publishNote() {
+  writeMountNote(describe());
   note_.emplace(device_, geteuid());
   auto refused = kj::runCatchingExceptions([this]() {
     KJ_REQUIRE(KJ_ASSERT_NONNULL(note_).pid() == getpid(), "the mount has no note");
@@ -348,6 +355,7 @@ Task<void> Mount::resume() {
     publishNote();
     predecessorEnded_ = kj::Promise<void>(recovery_->serveBesideCrashed(channel_, callers_)).fork();
   } else {
+    describe();
     channel_.setFilter(nullptr);
   }
   offerDeputies();

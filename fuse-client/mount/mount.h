@@ -55,6 +55,7 @@ class Mount {
   void makeInvalidator();
   void controlKernel(const MountLine& line);
   void startGuard();
+  MountNote describe();  // from now on it answers kDescriptionName
   void publishNote();
   bool recovers() const { return recovery_.get() != nullptr; }
   void armRecovery();

@@ -121,7 +121,7 @@ void remount(const Arguments& a) {
   auto path = mountPath(a.mount.mountpoint);
   auto mount = mountedAt(path).orDefault(MountLine());
   KJ_REQUIRE(mount.isDfs(), "no DFS is mounted there", path.c_str());
-  auto now = mountNoteAt(makedev(mount.major, mount.minor)).orDefault(MountNote()).words;
+  auto now = mountNoteOf(mount).orDefault(MountNote()).words;
   for (auto& word : a.mount.words) {
     KJ_REQUIRE(std::find(now.begin(), now.end(), word) != now.end(),
                "this cannot be changed while it is mounted: unmount it and mount it again",

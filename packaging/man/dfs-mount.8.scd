@@ -122,6 +122,7 @@ The daemons of an embedded cluster listen on Unix sockets only, so no other mach
 *umount*(8) and *dfs umount* both wait until all writes are flushed (see UNMOUNTING in *mount.dfs*(8)) and an embedded cluster has
 stopped. They fail while the mount is in use; *umount -l* detaches it at once, and its process runs until the last file is closed.
 If the file system is still mounted elsewhere, as a bind mount or in a container, it keeps running and the command does not wait.
+If the mount's file in /run/dfs/mounts is missing, *dfs umount* flushes first, and leaves it mounted if that takes over a minute.
 
 SIGTERM, SIGHUP, SIGINT, SIGQUIT and SIGPWR act like *umount -l*, and give programs that use the mount 10 seconds. A logout or
 shutdown therefore loses nothing, provided the servers are still reachable. A second signal, more than two seconds after the first,

@@ -63,7 +63,7 @@ std::string VolumeMounts::directoryOf(const std::string& id) const {
 bool VolumeMounts::isMounted(const std::string& id, const std::string& path) const {
   auto line = mountedAt(path).orDefault(MountLine());
   if (directoryOf(id).empty() || !line.isDfs()) return false;
-  auto note = mountNoteAt(makedev(line.major, line.minor));
+  auto note = mountNoteOf(line);
   KJ_IF_MAYBE(found, note) return split(found->subdir, '/') == split(directoryOf(id), '/');
   return true;  // a mount that was stopped has removed its note, and left its bind mounts
 }

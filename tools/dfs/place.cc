@@ -39,7 +39,7 @@ kj::Maybe<Place> inMount(const std::string& given, bool change) {
   auto mount = dfsMountHolding(path);
   KJ_IF_MAYBE(m, mount) {
     refuseAsTheMount(*m, given, change);
-    auto note = mountNoteAt(makedev(m->major, m->minor));
+    auto note = mountNoteOf(*m);
     KJ_IF_MAYBE(n, note) {
       useKeyDirectory(n->keys);  // with another key the same path may mean another file
       auto inside = path.substr(m->point == "/" ? 0 : m->point.size());

@@ -1,4 +1,5 @@
 #include "common/host/launch.h"
+#include "common/host/mount_answers.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
 #include "common/host/stopwatch.h"
@@ -46,7 +47,7 @@ bool isStillMounted(const MountLine& mount) {
       kLeftMs, [&mount]() { return !isMountedAnywhere(mount); }, kLookEveryMs);
 }
 
-int awaitEnd(const OpenMountNote& note, const ProcessId& process, bool lazy) {
+int awaitEnd(const ProcessId& process, bool lazy, const std::function<bool()>& isSaved) {
   // The mount's process publishes what is left and ends its session: then nothing waits for it at the next start.
   bool said = false;
   for (Stopwatch waited; isAlive(process);) {
@@ -62,29 +63,65 @@ int awaitEnd(const OpenMountNote& note, const ProcessId& process, bool lazy) {
     }
     usleep(kLookEveryMs * 1000);
   }
-  if (note.awaitsConfirmation()) {
+  if (!isSaved()) {
     failCommand(kExitFailed, "unmounted, but not everything was saved; see the mount's log");
   }
   return kExitOk;
 }
 
+bool hasOwnNote(const MountLine& mount) {
+  OpenMountNote note(makedev(mount.major, mount.minor), mount.owner);
+  auto evidence = note.evidence();
+  if (evidence != OpenMountNote::Evidence::PROCESS)
+    return evidence != OpenMountNote::Evidence::NONE;
+  KJ_IF_MAYBE(told, askMountNote(mount)) return told->pid == note.pid();
+  return true;
+}
+
+int unmountWithoutNote(const MountLine& mount, bool lazy) {
+  // Nothing would tell afterwards whether its writes were saved, so they are flushed first.
+  bool mayUnmount = geteuid() == 0 || geteuid() == mount.owner;
+  if (!mayUnmount) refuse(mount.point, EPERM);
+  auto described = askMountNote(mount).orDefault(MountNote());
+  bool said = false;
+  auto flushed = flushMount(mount, [&](uint64_t ms) {
+    if (ms >= kSayMs && !std::exchange(said, true))
+      std::cerr << "dfs: the mount is still flushing writes" << std::endl;
+    return ms < (lazy ? kSayMs : kEndMs);
+  });
+  if (!flushed && !lazy) {
+    failCommand(kExitTimeout, mount.point +
+                                  " stays mounted, since its writes are not flushed; `dfs why` "
+                                  "says what it waits for, and --lazy detaches it now");
+  }
+  int reason = detachMount(mount.point, lazy);
+  if (reason != 0) refuse(mount.point, reason);
+  bool isDead = flushed == ENOTCONN || flushed == ECONNABORTED;
+  if (!flushed || isDead || isStillMounted(mount)) return kExitOk;
+  // A process of another PID namespace has another start time here, and is not waited for.
+  return awaitEnd({described.pid, described.born}, lazy, [&]() { return flushed == 0; });
+}
+
 int unmount(const std::string& given, bool lazy) {
-  // Nothing here asks the mount: this is for when its servers are away, too.
+  // With a note, nothing here asks the mount: this is for when its servers are away, too.
   auto path = given.empty() ? given : mountPath(given);
   auto mount = mountedAt(path).orDefault(MountLine());
   if (!mount.isDfs())
     failCommand(kExitNotFound, "no DFS is mounted at " + (path.empty() ? "\"\"" : path));
   auto device = makedev(mount.major, mount.minor);
+  if (!hasOwnNote(mount)) return unmountWithoutNote(mount, lazy);
   // Only the successor of a crashed process knows whether writes were lost.
   pollUntil(kRecoveryMs, [&]() { return !OpenMountNote(device, mount.owner).awaitsRecovery(); });
   OpenMountNote note(device, mount.owner);
-  auto pid = note.pid();
-  ProcessId process{pid, bornAt(pid)};
-  bool served = isAlive(process) || note.awaitsRecovery();
+  auto told = note.read().orDefault(MountNote());
+  ProcessId process{told.pid, told.born != 0 ? told.born : bornAt(told.pid)};
+  // It is dead, or its process is in another PID namespace.
+  if (!isAlive(process) && !note.awaitsRecovery()) return unmountWithoutNote(mount, lazy);
   int reason = detachMount(path, lazy);
   if (reason != 0) refuse(path, reason);
   // Who else has it mounted, as a bind mount or in a container, keeps its process.
-  return !served || isStillMounted(mount) ? kExitOk : awaitEnd(note, process, lazy);
+  if (isStillMounted(mount)) return kExitOk;
+  return awaitEnd(process, lazy, [&note]() { return !note.awaitsConfirmation(); });
 }
 
 }  // namespace

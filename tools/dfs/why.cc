@@ -208,7 +208,7 @@ std::string reasonOf(const status::PendingRequest& call, const status::Client& c
 
 std::vector<std::string> inMount(const std::vector<std::string>& paths, const MountLine& mount) {
   // Paths of the cluster as they are seen there.
-  auto top = mountNoteAt(makedev(mount.major, mount.minor)).orDefault(MountNote()).subdir;
+  auto top = mountNoteOf(mount).orDefault(MountNote()).subdir;
   std::vector<std::string> seen;
   for (auto& path : paths) {
     if (path == top || path == "/") {

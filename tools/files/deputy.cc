@@ -114,8 +114,9 @@ Task<void> work(Job& job, const Errand& errand, std::string point, InodeId mount
 }
 
 int runErrand(uint64_t device, uint64_t rootInode) {
-  auto found =
-      mountNoteAt(device);  // before becomePeer(), after which the user's notes would count
+  OpenMountNote file(device, 0);
+  kj::Maybe<MountNote> found;
+  if (file.pid() == getppid()) found = file.read();
   auto& note = KJ_REQUIRE_NONNULL(found, "the mount has ended");
   useKeyDirectory(keyDirectoryInUse());  // and never the user's own
   std::optional<Connector> connector;
