@@ -296,7 +296,11 @@ kj::Promise<Errno> Client::remove(InodeId parent, std::string name, bool directo
                                   Precondition precondition) {
   parent = snaps_.resolve(parent);
   if (isReadOnly() || isPast(parent)) return Errno::RO_FS;
-  return soft_(namespace_.remove(parent, kj::mv(name), directory, kj::mv(caller), precondition));
+  auto removed = namespace_.remove(parent, name, directory, kj::mv(caller), precondition);
+  return soft_(kj::mv(removed)).then([this, entry = EntryName{parent, kj::mv(name)}](Errno err) {
+    if (err == Errno::OK) kernel_.inodes().unlinked(entry);
+    return err;
+  });
 }
 
 kj::Promise<Errno> Client::rename(InodeId fromParent, std::string fromName, InodeId toParent,
@@ -402,6 +406,22 @@ kj::Promise<Outcome<Vfs::Opened>> Client::openPermitted(InodeId ino, int flags, 
     });
   }
   return soft_(openFiles_.open(ino, flags, kj::mv(caller)));
+}
+
+std::vector<EntryName> Client::otherKernelNames(InodeId ino, const EntryName& than,
+                                                size_t countMax) {
+  return kernel_.inodes().otherNames(ino, than, countMax);
+}
+
+kj::Promise<bool> Client::isNameOf(EntryName name, InodeId ino) {
+  if (isPast(ino) || isPast(name.directory)) return true;  // nothing is renamed there
+  auto asked = kj::Promise<bool>(lookups_.isNameOf(kj::mv(name), ino));
+  return soft_(asked.then([](bool isName) { return isName ? Errno::OK : Errno::NO_ENT; }))
+      .then([](Errno err) { return err == Errno::OK; });
+}
+
+bool Client::mayHoldLocks(InodeId ino) {
+  return locks_.holders().hasAny(ino);
 }
 
 bool Client::isContended(InodeId ino) {

@@ -120,6 +120,10 @@ class Client final : public Vfs {
   const LoadThrottle* throttle() override {
     return session_.throttle().empty() ? nullptr : &session_.throttle();
   }
+  std::vector<EntryName> otherKernelNames(InodeId ino, const EntryName& than,
+                                          size_t countMax) override;
+  kj::Promise<bool> isNameOf(EntryName name, InodeId ino) override;
+  bool mayHoldLocks(InodeId ino) override;
   bool isContended(InodeId ino) override;
   void setWriteDelayed(InodeId ino, bool delayed) override;
   std::string describe() override;

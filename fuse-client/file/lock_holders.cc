@@ -180,6 +180,11 @@ void LockHolders::sessionEnded() {
   }
 }
 
+bool LockHolders::hasAny(InodeId ino) const {
+  auto first = holders_.lower_bound({ino, LockSpace(), 0});
+  return first != holders_.end() && first->first.ino == ino;
+}
+
 std::vector<const LockHolders::Holder*> LockHolders::posixHolders(InodeId ino) const {
   std::vector<const Holder*> all;
   auto one = holders_.lower_bound({ino, LockSpace::POSIX, 0});

@@ -35,6 +35,7 @@ class LockHolders {
   std::vector<FileLock> claims() const;
   void sessionEnded();
   size_t size() const { return holders_.size(); }
+  bool hasAny(InodeId ino) const;  // a lock on it is held or asked for
 
   std::optional<size_t> repeatableWaits() const;
   // The calls that wait for a lock and have changed nothing. Null: another operation is in progress.

@@ -85,6 +85,25 @@ bool ProcCallerStatus::dying(int32_t tid) {
          (files != nullptr && strtoull(files, nullptr, 10) == 0);
 }
 
+bool ProcCallerStatus::hasAllCapabilities(int32_t tid) {
+  constexpr auto kOverFiles = bitOf(Capability::CHOWN) | bitOf(Capability::DAC_OVERRIDE) |
+                              bitOf(Capability::DAC_READ_SEARCH) | bitOf(Capability::FOWNER) |
+                              bitOf(Capability::FSETID) | bitOf(Capability::SYS_ADMIN) |
+                              bitOf(Capability::SETFCAP);
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, tid};
+  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
+  if (tid == 0 || syscall(SYS_capget, &header, sets.data()) != 0) return true;
+  return (sets[0].effective & kOverFiles) == kOverFiles && namespaces_.isInOurs(tid);
+}
+
+bool ProcCallerStatus::isExecuting(int32_t tid) {
+  // Not by /proc/TID/stat or syscall, which would wait for it.
+  std::string text;
+  if (tid == 0 || !readStatus(tid, text)) return true;
+  const auto* code = field(text, "VmExe");
+  return code == nullptr || strtoull(code, nullptr, 10) == 0;
+}
+
 bool ProcCallerStatus::isUmount(int32_t tid) {
   std::string text;
   return tid != 0 && readStatus(tid, text) && text.starts_with("Name:\tumount\n");

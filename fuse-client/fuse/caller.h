@@ -23,6 +23,10 @@ class CallerStatus : public Callers {
   // That, or the thread is gone, or on its way out: the kernel closes its files, and hears of no further signal. True for tid 0 (a
   // caller of another pid namespace): its signals cannot be seen, and one that cannot be killed would be worse than one that is
   // interrupted.
+  virtual bool hasAllCapabilities(int32_t /*tid*/) { return true; }
+  // Of root, and quicker than rights(): all that concern files, and over all of them. True if the thread cannot be seen.
+  virtual bool isExecuting(int32_t /*tid*/) { return false; }
+  // It is in execve(2) and has no program yet: whoever inspects it waits. True for tid 0.
   virtual bool isUmount(int32_t tid) { return false; }
   // The program is umount(8).
   virtual uint32_t process(int32_t tid) { return static_cast<uint32_t>(tid); }
@@ -38,6 +42,8 @@ class ProcCallerStatus final : public CallerStatus {
   bool killed(int32_t tid) override;
   bool gone(int32_t tid) override;
   bool dying(int32_t tid) override;
+  bool hasAllCapabilities(int32_t tid) override;
+  bool isExecuting(int32_t tid) override;
   bool isUmount(int32_t tid) override;
   CallerRights rights(int32_t tid) override;
   kj::Maybe<ThreadState> thread(int32_t tid) override;

@@ -53,11 +53,14 @@ std::optional<RequestDelay> DelayPolicy::arrived(const PacedRequest& request) {
     case FUSE_SETATTR:  // a truncation goes on to lock the pages
       if (auto* node = find(request.node); node != nullptr && node->moved.bytesRead != 0)
         node->neededUntilMs = nowMs() + kReachLockMs;
-      break;
+      return ofChangeOfFile(request);
+    case FUSE_SETXATTR:
+    case FUSE_REMOVEXATTR:
+    case FUSE_FALLOCATE:
+      return ofChangeOfFile(request);
     case FUSE_SETLK:
     case FUSE_SETLKW:
-      if (vfs_.throttle()->limits(request.uid, {1, 1, 1})) use(request.node).hasLocks = true;
-      break;
+      return ofLock(request);
     default:
       break;
   }
@@ -105,9 +108,23 @@ std::optional<RequestDelay> DelayPolicy::ofGetattr(const PacedRequest& request) 
   if (call == SystemCall::READS) return forDebt(request, ofReader);
   if (call == SystemCall::INSPECTS || call == SystemCall::SETS_PERMISSIONS)
     return forDebt(request, kOperationDebt);
-  if (!isFirst || call == SystemCall::OTHER) return std::nullopt;
-  bool isCertain = isSettled && call == SystemCall::CHANGES_NAME;
+  if (!isFirst || (call != SystemCall::UNSEEN && !changesName(call))) return std::nullopt;
+  bool isCertain = isSettled && changesName(call);
   return forDebt(request, kOperationDebt, isCertain ? UINT64_MAX : kUnsettledMsMax);
+}
+
+std::optional<RequestDelay> DelayPolicy::ofChangeOfFile(const PacedRequest& request) {
+  // Who waits for the lock of a directory, or of a file that is not open, cannot be told.
+  if (vfs_.isContended(inodeOfNode(request.node))) return std::nullopt;
+  return underFileLock(request, kOperationDebt);
+}
+
+std::optional<RequestDelay> DelayPolicy::ofLock(const PacedRequest& request) {
+  if (!vfs_.throttle()->limits(request.uid, {1, 1, 1})) return std::nullopt;
+  use(request.node).hasLocks = true;
+  // Only a file's first lock: others may be waiting for those that are held.
+  if (vfs_.mayHoldLocks(inodeOfNode(request.node))) return std::nullopt;
+  return forDebt(request, kOperationDebt);
 }
 
 std::optional<RequestDelay> DelayPolicy::ofClose(const PacedRequest& request) {
@@ -117,8 +134,9 @@ std::optional<RequestDelay> DelayPolicy::ofClose(const PacedRequest& request) {
     kinds += node->moved;
   }
   auto delay = forDebt(request, kinds);
-  // No signal would reach a thread that is exiting.
-  return delay && request.tid != 0 && callers_.dying(request.tid) ? std::nullopt : delay;
+  if (!delay) return std::nullopt;
+  // No signal would reach a thread that is exiting, and ps(1) would wait for one that is in exec.
+  return callers_.dying(request.tid) || callers_.isExecuting(request.tid) ? std::nullopt : delay;
 }
 
 bool DelayPolicy::uncacheIfInDebt(const PacedRequest& inDirectory) {

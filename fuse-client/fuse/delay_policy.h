@@ -66,6 +66,8 @@ class DelayPolicy {
                                       uint64_t msMax = UINT64_MAX);
   std::optional<RequestDelay> underFileLock(const PacedRequest& request, LoadCounts kinds);
   std::optional<RequestDelay> ofGetattr(const PacedRequest& request);
+  std::optional<RequestDelay> ofChangeOfFile(const PacedRequest& request);
+  std::optional<RequestDelay> ofLock(const PacedRequest& request);
   std::optional<RequestDelay> ofClose(const PacedRequest& request);
   bool uncacheIfInDebt(const PacedRequest& inDirectory);
   Node& use(uint64_t node);

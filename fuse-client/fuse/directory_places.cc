@@ -24,10 +24,13 @@ std::vector<uint64_t> DirectoryPlaces::laterNodesOf(InodeId directory) const {
   return nodes;
 }
 
-uint64_t DirectoryPlaces::nodeAt(InodeId directory, const Place& place) {
+bool DirectoryPlaces::hasMoved(InodeId directory, const Place& place) const {
   auto known = records_.find(nodeOf(directory));
-  bool placed = known != records_.end() && known->second.place.first != 0;
-  if (placed && known->second.place != place) renumber(directory);
+  return known != records_.end() && known->second.place.first != 0 && known->second.place != place;
+}
+
+uint64_t DirectoryPlaces::nodeAt(InodeId directory, const Place& place) {
+  if (hasMoved(directory, place)) renumber(directory);
   return nodeOf(directory);
 }
 
@@ -66,7 +69,8 @@ void DirectoryPlaces::forgot(uint64_t node, uint64_t lookups) {
 void DirectoryPlaces::renumber(InodeId directory) {
   // To one that the kernel does not know.
   uint64_t node = nodeOf(directory);
-  while (records_.count(node) != 0) node += uint64_t(1) << kNodeInodeBits;
+  while (records_.count(node) != 0 || node >> kNodeInodeBits >= kFirstStandInNumber)
+    node += uint64_t(1) << kNodeInodeBits;
   tellBy(directory, node);
 }
 

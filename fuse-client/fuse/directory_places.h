@@ -24,6 +24,7 @@
 namespace dfs {
 
 constexpr unsigned kNodeInodeBits = kInodeBits;
+constexpr uint64_t kFirstStandInNumber = 0xff00;  // from here on they are RenameGuard's
 constexpr InodeId inodeOfNode(uint64_t node) {
   return InodeId(node & ((uint64_t(1) << kNodeInodeBits) - 1));
 }
@@ -35,6 +36,7 @@ class DirectoryPlaces {
   DirectoryPlaces() = default;
   KJ_DISALLOW_COPY(DirectoryPlaces);
 
+  bool hasMoved(InodeId directory, const Place& place) const;  // the kernel has it elsewhere
   uint64_t nodeAt(InodeId directory, const Place& place);
   // By which the kernel is to be told that it is there: another one than before if it has moved.
   void told(uint64_t node, const Place& place);

@@ -76,6 +76,7 @@ void forgetMulti(fuse_req_t req, size_t count, fuse_forget_data* forgets) {
   fuse_reply_none(req);
 }
 void getattr(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
+  if (opsOf(req).refusesStandIn(req, ino)) return;
   if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->getattr(req, ino)) return;
   withAttributesOf(req, ino, [&](FuseOps& o, Request& r) {
     if (fi != nullptr && fi->fh == kStatxHandle) return o.statx(r, o.inode(ino));
@@ -86,6 +87,7 @@ void getattr(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
   });
 }
 void setattr(fuse_req_t req, fuse_ino_t ino, struct stat* st, int toSet, fuse_file_info* fi) {
+  if (opsOf(req).refusesStandIn(req, ino)) return;
   if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->setattr(req)) return;
   SetAttr set;
   // Nothing at all: chown(-1, -1), or the kernel before a write, to have set-id bits taken away.
@@ -131,9 +133,11 @@ void rename(fuse_req_t req, fuse_ino_t from, const char* fromName, fuse_ino_t to
   with(req, [&](FuseOps& o, Request& r) { return o.rename(r, from, fromName, to, toName, flags); });
 }
 void link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char* name) {
+  if (opsOf(req).refusesStandIn(req, ino)) return;
   with(req, [&](FuseOps& o, Request& r) { return o.link(r, o.inode(ino), parent, name); });
 }
 void open(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
+  if (opsOf(req).refusesStandIn(req, ino)) return;
   with(req, [&](FuseOps& o, Request& r) { return o.open(r, o.inode(ino), *fi); });
 }
 void create(fuse_req_t req, fuse_ino_t parent, const char* name, mode_t mode, fuse_file_info* fi) {
@@ -240,20 +244,24 @@ void statfs(fuse_req_t req, fuse_ino_t ino) {
 
 void setxattr(fuse_req_t req, fuse_ino_t ino, const char* name, const char* value, size_t bytes,
               int flags) {
+  if (opsOf(req).refusesStandIn(req, ino)) return;
   auto copy = kj::heapArray(reinterpret_cast<const kj::byte*>(value), bytes);
   with(req, [&](FuseOps& o, Request& r) {
     return o.setxattr(r, o.inode(ino), name, kj::mv(copy), flags);
   });
 }
 void getxattr(fuse_req_t req, fuse_ino_t ino, const char* name, size_t room) {
+  if (opsOf(req).refusesStandIn(req, ino)) return;
   if (auto* probe = opsOf(req).probe(); probe != nullptr && probe->getxattr(req, ino)) return;
   withAttributesOf(req, ino,
                    [&](FuseOps& o, Request& r) { return o.getxattr(r, o.inode(ino), name, room); });
 }
 void listxattr(fuse_req_t req, fuse_ino_t ino, size_t room) {
+  if (opsOf(req).refusesStandIn(req, ino)) return;
   with(req, [&](FuseOps& o, Request& r) { return o.listxattr(r, o.inode(ino), room); });
 }
 void removexattr(fuse_req_t req, fuse_ino_t ino, const char* name) {
+  if (opsOf(req).refusesStandIn(req, ino)) return;
   with(req, [&](FuseOps& o, Request& r) { return o.removexattr(r, o.inode(ino), name); });
 }
 
@@ -314,7 +322,7 @@ const fuse_lowlevel_ops& FuseOps::table() {
 }
 
 void FuseOps::forget(fuse_ino_t node, uint64_t lookups) {
-  if (node == FUSE_ROOT_ID) return;  // it was never looked up
+  if (node == FUSE_ROOT_ID || isStandIn(node)) return;  // these were never counted
   if (probe_ != nullptr) lookups = probe_->forget(node, lookups);
   places_.forgot(node, lookups);
   vfs_.forget(inodeOfNode(node), lookups);

@@ -10,6 +10,7 @@
 #include "fuse-client/fuse/directory_places.h"
 #include "fuse-client/fuse/name_listings.h"
 #include "fuse-client/fuse/program_names.h"
+#include "fuse-client/fuse/rename_guard.h"
 #include "fuse-client/fuse/request.h"
 #include "fuse-client/fuse/request_counts.h"
 #include "fuse-client/fuse/request_pacer.h"
@@ -79,6 +80,7 @@ class FuseOps {
                      bool plus);
   void releasedir(DirHandle handle) { vfs_.releasedir(handle); }
   void forget(fuse_ino_t node, uint64_t lookups);
+  bool refusesStandIn(fuse_req_t req, fuse_ino_t node);  // true: the request is answered
 
   // The kernel's numbers of inodes are ours, but that its 1 is the root of the mount, whichever
   // directory of the cluster that is, and that a directory may have several (DirectoryPlaces). In
@@ -118,10 +120,9 @@ class FuseOps {
   kj::Promise<Outcome<Attr>> getattrOfRoot(int32_t tid);
   // Neither keeps umount(8) waiting for the servers of an idle mount.
 
+  static RenameGuard::Asker askerOf(const fuse_ctx& by) { return {by.pid, by.uid}; }
   Caller callerOf(const Request& r, bool withRights = true);
   Caller openerOf(const Request& r, bool withRights = true);  // REQUIRES: it is being dispatched
-  kj::Maybe<Caller> unprivilegedOf(const Request& r);
-  // Of whom a change of contents takes the set-id bits away.
   void replyEntry(Request& r, Outcome<Attr> made, fuse_ino_t parent, const std::string& name,
                   bool isNew = true);
   void noteTimeouts(int32_t tid, const fuse_entry_param& told, InodeId ino);

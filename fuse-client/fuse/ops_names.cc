@@ -50,6 +50,7 @@ Task<void> FuseOps::lookup(Request& r, fuse_ino_t parent, std::string name) {
                      : vfs_.lookup(inode(parent), name, true);
   auto found = co_await kj::mv(looking);
   if (found.err() == Errno::NO_ENT) {
+    renames_.callEnded(askerOf(r.context()));
     fuse_entry_param absent{};
     absent.entry_timeout = nameTimeoutSec(parent, name, InodeId());
     if (absent.entry_timeout > 0) {
@@ -60,7 +61,28 @@ Task<void> FuseOps::lookup(Request& r, fuse_ino_t parent, std::string name) {
     }
   }
   if (found.ok()) pacer_.policy().found(found->ino.value, r.context().pid);
-  replyEntry(r, kj::mv(found), parent, name, false);
+  auto reply = RenameGuard::Reply::ENTRY;
+  if (found.ok() && name != "." && name != "..") {
+    bool isDecided = false;
+    KJ_DEFER(if (!isDecided || reply != RenameGuard::Reply::ENTRY) vfs_.forget(found->ino, 1));
+    EntryName entry{inode(parent), name};
+    reply = co_await renames_.found(askerOf(r.context()), kj::mv(entry), *found,
+                                    places_.hasMoved(found->ino, {parent, name}));
+    isDecided = true;
+  }
+  if (reply == RenameGuard::Reply::ENTRY)
+    co_return replyEntry(r, kj::mv(found), parent, name, false);
+  if (reply == RenameGuard::Reply::RETRY) co_return r.error(Errno::STALE);
+  auto standIn = toEntry(*found);
+  standIn.ino = renames_.newStandIn(found->ino);
+  (void)r.entry(standIn);
+}
+
+bool FuseOps::refusesStandIn(fuse_req_t req, fuse_ino_t node) {
+  if (!isStandIn(node)) return false;
+  renames_.callEnded(askerOf(*fuse_req_ctx(req)));
+  fuse_reply_err(req, ESTALE);
+  return true;
 }
 
 Task<void> FuseOps::mknod(Request& r, fuse_ino_t parent, std::string name, mode_t mode,
@@ -102,6 +124,7 @@ Task<void> FuseOps::rmdir(Request& r, InodeId parent, std::string name) {
 
 Task<void> FuseOps::rename(Request& r, fuse_ino_t from, std::string fromName, fuse_ino_t to,
                            std::string toName, uint32_t flags) {
+  renames_.callEnded(askerOf(r.context()));
   auto err = co_await vfs_.rename(inode(from), fromName, inode(to), toName, flags, callerOf(r));
   if (err == Errno::OK) {
     places_.renamed({from, fromName}, {to, toName}, (flags & RENAME_EXCHANGE) != 0);

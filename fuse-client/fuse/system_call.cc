@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <cstdio>
 #include <sstream>
 
 namespace dfs {
@@ -18,7 +19,7 @@ SystemCall classifySystemCall(const std::string& line) {
   for (auto& argument : arguments) words >> std::hex >> argument;
   words >> stack;
   // A 32-bit program has other numbers.
-  if (!words || (sizeof(long) > 4 && stack <= UINT32_MAX)) return SystemCall::OTHER;
+  if (!words || (sizeof(long) > 4 && stack <= UINT32_MAX)) return SystemCall::UNNUMBERED;
   auto ofOpen = [](uint64_t flags) {
     return (flags & (O_CREAT | O_TRUNC)) != 0 ? SystemCall::CHANGES_NAME : SystemCall::INSPECTS;
   };
@@ -46,8 +47,9 @@ SystemCall classifySystemCall(const std::string& line) {
     case SYS_link:
     case SYS_symlink:
     case SYS_unlink:
-    case SYS_rename:
       return SystemCall::CHANGES_NAME;
+    case SYS_rename:
+      return SystemCall::RENAMES;
 #endif
     case SYS_openat:
       return ofOpen(arguments[2]);
@@ -70,8 +72,11 @@ SystemCall classifySystemCall(const std::string& line) {
       return SystemCall::SETS_PERMISSIONS;
 #ifdef SYS_renameat
     case SYS_renameat:
+      return SystemCall::RENAMES;
 #endif
     case SYS_renameat2:
+      return (arguments[4] & RENAME_NOREPLACE) != 0 ? SystemCall::RENAMES_NO_REPLACE
+                                                    : SystemCall::RENAMES;
     case SYS_mkdirat:
     case SYS_mknodat:
     case SYS_linkat:

@@ -15,11 +15,7 @@ namespace dfs {
 
 class InodeAliases {
  public:
-  struct Name {
-    InodeId directory;
-    std::string name;
-    auto operator<=>(const Name&) const = default;  // NOLINT(modernize-use-nullptr)
-  };
+  using Name = EntryName;
   static constexpr size_t kPerInodeMax = 1024;   // further ones last until the kernel evicts them
 
   void add(InodeId ino, const Name& name) {
@@ -38,6 +34,13 @@ class InodeAliases {
     auto names = names_.find(owner.mapped());
     names->second.erase(name);
     if (names->second.empty()) names_.erase(names);
+  }
+
+  std::vector<Name> of(InodeId ino, size_t countMax) const {
+    auto names = names_.find(ino);
+    if (names == names_.end()) return {};
+    auto first = names->second.begin();
+    return {first, std::next(first, std::min(names->second.size(), countMax))};
   }
 
   std::set<Name> take(InodeId ino) {

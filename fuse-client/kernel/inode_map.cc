@@ -20,7 +20,7 @@ void InodeMap::named(InodeId ino, InodeId directory, const std::string& name) {
   auto& known = found->second;
   if (known.ownsName) {
     lastNames_.erase(&known.name);
-    if (known.kind == schema::Kind::FILE) aliases_.add(ino, known.name);
+    if (known.kind != schema::Kind::DIRECTORY) aliases_.add(ino, known.name);
   }
   known.name = std::move(next);
   known.ownsName = !known.name.name.empty();
@@ -42,6 +42,20 @@ bool InodeMap::mayBeOvercounted(InodeId ino) const {
 void InodeMap::recordIn(Recorder recorder) {
   recorder_ = recorder;
   aliases_.recordIn(recorder);
+}
+
+std::vector<InodeMap::Name> InodeMap::otherNames(InodeId ino, const Name& than,
+                                                 size_t countMax) const {
+  auto names = aliases_.of(ino, countMax + 1);
+  std::erase(names, than);
+  auto known = inodes_.find(ino);
+  if (known != inodes_.end() && known->second.ownsName && known->second.name != than)
+    names.push_back(known->second.name);
+  return names;
+}
+
+void InodeMap::unlinked(const Name& name) {
+  named(InodeId(), name.directory, name.name);
 }
 
 void InodeMap::record(InodeId ino, const Known& known) {

@@ -42,7 +42,9 @@ class InodeMap {
   void named(InodeId ino, InodeId directory, const std::string& name);
   // By what the kernel knows it; the last one counts.
   kj::Maybe<const Name&> nameOf(InodeId ino) const;
+  std::vector<Name> otherNames(InodeId ino, const Name& than, size_t countMax) const;
   void removeAlias(const Name& name) { aliases_.remove(name); }
+  void unlinked(const Name& name);  // by this kernel, which so no longer has that name
   std::set<Name> takeNames(InodeId ino);
   // Those that the kernel may cache for it, and that no other inode has had since. Its aliases are forgotten.
 

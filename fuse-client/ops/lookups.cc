@@ -96,6 +96,12 @@ Task<Outcome<Attr>> Lookups::lookupEntry(InodeId parent, std::string name, bool 
   }
 }
 
+Task<bool> Lookups::isNameOf(EntryName name, InodeId ino) {
+  KJ_IF_MAYBE(known, cache_.lookup(name.directory, name.name)) co_return *known == ino;
+  auto found = co_await fetch(name.directory, kj::mv(name.name), true);
+  co_return found.err == Errno::OK&& found.attr.ino == ino;
+}
+
 Task<Outcome<Attr>> Lookups::lookupSelf(InodeId ino) {
   auto below = refs_.root() == kRootInode ? InodeId() : refs_.root();
   auto answer = co_await metadata_.ask<schema::Session::GetattrResults>(

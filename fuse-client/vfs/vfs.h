@@ -74,6 +74,12 @@ inline Precondition::Expected asSeen(const Attr& attr) {
   return {attr.ino, versionOf(state)};
 }
 
+struct EntryName {
+  InodeId directory;
+  std::string name;
+  auto operator<=>(const EntryName&) const = default;  // NOLINT(modernize-use-nullptr)
+};
+
 struct Caller {
   uint32_t uid = 0;
   uint32_t gid = 0;
@@ -340,6 +346,14 @@ class Vfs {
   // trusted.* for root alone.
   virtual kj::Promise<Errno> removexattr(InodeId ino, std::string name, Caller caller) = 0;
 
+  virtual std::vector<EntryName> otherKernelNames(InodeId /*ino*/, const EntryName& /*than*/,
+                                                  size_t /*countMax*/) {
+    return {};
+  }
+  // Under which the kernel has got that inode, which is no directory. They may be outdated.
+  virtual kj::Promise<bool> isNameOf(EntryName /*name*/, InodeId /*ino*/) { return false; }
+  // A lookup whose answer is not for the kernel.
+
   // --- files
   struct Opened {
     FileHandle handle;
@@ -387,6 +401,7 @@ class Vfs {
   // fcntl(2) and flock(2); `lock.ino` is the handle's. AGAIN, DEAD_LOCK; NO_SPACE: too many of them.
   // With `wait`, INTR soon after `interrupted`, unless the lock has been given by then. Dropping the
   // promise gives the lock up, if it was not there before.
+  virtual bool mayHoldLocks(InodeId /*ino*/) { return true; }  // any program of this mount
   virtual kj::Promise<Outcome<FileLock>> testLock(FileHandle handle, FileLock lock) = 0;
   // F_GETLK: what is in the way, or a lock of kind NONE.
   virtual kj::Promise<Outcome<LockBlocker>> blockerOf(FileHandle /*handle*/, FileLock /*lock*/) {

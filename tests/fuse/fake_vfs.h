@@ -67,6 +67,8 @@ class FakeVfs final : public Vfs {
   bool kernelCopies = false;
   const LoadThrottle* limitedBy = nullptr;
   bool contended = false;
+  bool holdsLocks = true;
+  bool hasLinks = false;  // else a file's earlier names are gone
   bool opensByRights = true;
   InodeId withoutAcls;
   InodeId rootInode = kRootInode;
@@ -132,6 +134,8 @@ class FakeVfs final : public Vfs {
   uint64_t timeoutMs(Attr&) override { return timeout; }
   const LoadThrottle* throttle() override { return limitedBy; }
   bool isContended(InodeId) override { return contended; }
+  bool mayHoldLocks(InodeId) override { return holdsLocks; }
+  kj::Promise<bool> isNameOf(EntryName, InodeId) override { return hasLinks; }
   kj::Promise<Outcome<Attr>> getattrToRead(InodeId ino, FileHandle handle, int32_t) override {
     return attr("getattrToRead", ino, handle);
   }

@@ -22,6 +22,8 @@ struct FakeCallers final : CallerStatus {
   SystemCall call = SystemCall::UNSEEN;
   SystemCall systemCall(int32_t) override { return call; }
   bool killed(int32_t tid) override { return dying(tid); }
+  bool executes = false;
+  bool isExecuting(int32_t) override { return executes; }
   bool gone(int32_t tid) override { return left.count(tid) != 0; }
   bool dying(int32_t tid) override {
     ++asked;

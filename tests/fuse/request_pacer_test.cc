@@ -63,6 +63,7 @@ TEST(RequestPacer, DelaysOnlyTheLimitedUserAndOnlyForTheDebtAtArrival) {
 
 TEST(RequestPacer, NeverDelaysUnderADirectoryLockNorWriteBackNorAnUnlock) {
   PacedWorld w;
+  w.vfs.contended = true;  // as every directory is
   for (auto opcode : {FUSE_LOOKUP, FUSE_CREATE, FUSE_MKDIR, FUSE_UNLINK, FUSE_RMDIR, FUSE_RENAME,
                       FUSE_LINK, FUSE_READDIR, FUSE_READDIRPLUS, FUSE_SETATTR, FUSE_GETXATTR,
                       FUSE_FSYNCDIR, FUSE_RELEASE, FUSE_FORGET, FUSE_SETLK, FUSE_FLUSH})
@@ -70,6 +71,24 @@ TEST(RequestPacer, NeverDelaysUnderADirectoryLockNorWriteBackNorAnUnlock) {
   fuse_write_in writeBack{};
   writeBack.write_flags = FUSE_WRITE_CACHE;
   EXPECT_FALSE(w.delays(FUSE_WRITE, in(writeBack)));
+}
+
+TEST(RequestPacer, DelaysNoCloseWithinAnExec) {
+  PacedWorld w;
+  EXPECT_TRUE(w.delays(FUSE_FLUSH));
+  w.callers.executes = true;
+  EXPECT_FALSE(w.delays(FUSE_FLUSH));
+}
+
+TEST(RequestPacer, DelaysChangesOfAnOpenFileUntilSomebodyNeedsItAndItsFirstLock) {
+  PacedWorld w;
+  for (auto opcode : {FUSE_SETATTR, FUSE_SETXATTR, FUSE_REMOVEXATTR, FUSE_FALLOCATE})
+    EXPECT_TRUE(w.delays(opcode)) << opcode;
+  w.vfs.contended = true;
+  EXPECT_EQ(w.resumedAfter(5), 4);
+  EXPECT_FALSE(w.delays(FUSE_SETLKW));
+  w.vfs.holdsLocks = false;
+  EXPECT_TRUE(w.delays(FUSE_SETLKW));
 }
 
 TEST(RequestPacer, DelaysTheGetattrOfAPathWalkButNotThatUnderTheLock) {
@@ -181,7 +200,7 @@ TEST(RequestPacer, TellsSystemCallsApart) {
   EXPECT_EQ(of(SYS_openat, O_RDWR), SystemCall::INSPECTS);
   EXPECT_EQ(of(SYS_openat, O_CREAT), SystemCall::CHANGES_NAME);
   EXPECT_EQ(of(SYS_lseek, 0), SystemCall::OTHER);
-  EXPECT_EQ(classifySystemCall("-1 0x7ffd00000000 0x1"), SystemCall::OTHER);
+  EXPECT_EQ(classifySystemCall("-1 0x7ffd00000000 0x1"), SystemCall::UNNUMBERED);
   EXPECT_EQ(classifySystemCall("running"), SystemCall::UNSEEN);
 }
 

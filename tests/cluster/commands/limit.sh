@@ -45,6 +45,7 @@ say "programs are slowed"
 for uid in 1500 1501 1502 1503; do limit set --user $uid --ops 40 --read 1M --write 1M; done
 limit set --user 1504 --calls 2 --for 2h
 for uid in 1506 1507; do limit set --user $uid --ops 4; done
+for uid in 1510 1511 1512 1513; do limit set --user $uid --ops 40; done
 mount_restricted /work
 gateway one
 "$DFS" remount "$M1" > /dev/null # all three learn the limits as they attach
@@ -58,8 +59,16 @@ slowed 2 http /f -f
 slowed 2 http /copy -f -T "$D/f"
 TOKEN=$(ask token create 1506:1506) slowed 2 http '/.dfs/tokens?label=[1-12]' -f -d ''
 slowed 2 http '/.dfs/login?next=/[1-12]' -f -d "token=$(ask token create 1507:1507)"
+uid=1510
+for call in 'os.fchmod(f, 0o600)' 'os.ftruncate(f, i)' 'os.setxattr(f, "user.i", b"%d" % i)' 'fcntl.flock(f, (fcntl.LOCK_EX, fcntl.LOCK_UN)[i % 2])'; do
+  slowed 2 user $((uid++)) /usr/bin/python3 -c "
+import fcntl, os
+f = os.open('$W/loop$uid', os.O_RDWR | os.O_CREAT)
+for i in range(200): $call
+os._exit(0)"
+done
 await_slowed
-for uid in 1506 1507; do limit rm --user $uid; done
+for uid in 1506 1507 1510 1511 1512 1513; do limit rm --user $uid; done
 cmp "$D/f" "$D/copy"
 cmp -n $((3 * MIB)) /dev/zero "$R/zeros"
 
@@ -71,6 +80,16 @@ user 1505 mkdir "$W"/shared/new{1..500} "$R/shared/remote"
 [ -e "$W/shared/old400" ] || fail "rm has kept up with mkdir"
 has_row() { grep -q '1504 .* rm .* 2 ops/s' <<< "$(ask top)"; }
 until_true 60 has_row || fail "$(ask top)"
+
+say "a program that closes its files in exec keeps nobody from inspecting it"
+setpriv --reuid 1504 --regid 1504 --clear-groups /usr/bin/python3 -c "
+import os
+f = os.open('$W/f', os.O_RDONLY)
+copies = [os.dup(f) for _ in range(500)]
+os.execv('/bin/sleep', ['sleep', '600'])" &
+sleeper=$!
+until_true 60 grep -qx sleep "/proc/$sleeper/comm" || fail "its closes are delayed"
+kill $sleeper
 
 say "a remount and a new leader; the program stays killable"
 "$DFS" remount "$M1" > /dev/null

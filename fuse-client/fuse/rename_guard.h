@@ -1,0 +1,55 @@
+#pragma once
+// Keeps the kernel from deciding a rename by two lookups between which another mount has moved the file (V14).
+//
+// If it finds one inode under both names, it returns 0 without a request. So the second lookup is answered with a *stand-in*: a node of
+// its own, without a timeout, which is not counted and serves only that rename. Any other use of one fails with ESTALE, at which the
+// kernel repeats the lookup.
+//
+// Thread: the loop's. Owner: FuseOps; the arguments outlive it.
+
+#include "common/async/task.h"
+#include "fuse-client/fuse/caller.h"
+#include "fuse-client/fuse/directory_places.h"
+
+#include <unordered_map>
+
+namespace dfs {
+
+constexpr bool isStandIn(uint64_t node) {
+  return node >> kNodeInodeBits >= kFirstStandInNumber;
+}
+
+class RenameGuard {
+ public:
+  struct Asker {
+    int32_t tid;  // 0: of another PID namespace
+    uint32_t uid;
+  };
+  enum class Reply { ENTRY, STAND_IN, RETRY };  // RETRY: with ESTALE
+
+  RenameGuard(Vfs& vfs, CallerStatus& callers) : vfs_(vfs), callers_(callers) {}
+  KJ_DISALLOW_COPY(RenameGuard);
+
+  Task<Reply> found(Asker by, EntryName name, Attr attr, bool isMovedDirectory);
+  // By a LOOKUP that is not answered yet.
+  void callEnded(Asker by);  // a name was absent, a RENAME has come, or a stand-in was refused
+  uint64_t newStandIn(InodeId ino);
+
+ private:
+  struct LastLookup {
+    EntryName name;
+    InodeId ino;
+    uint32_t standIns = 0;  // given since, for that inode
+    bool isRetried = false;
+  };
+
+  LastLookup& lastOf(Asker by);
+  Task<bool> isAnyGone(std::vector<EntryName> names, InodeId ino);
+
+  Vfs& vfs_;
+  CallerStatus& callers_;
+  std::unordered_map<uint64_t, LastLookup> recent_, older_;  // by thread, or else by user
+  uint8_t standIns_ = 0;
+};
+
+}  // namespace dfs
