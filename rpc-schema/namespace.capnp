@@ -277,8 +277,9 @@ interface Session {
   # NO_ENT: a snapshot is gone, or lacks the directory. ACCESS: the user could not list the directory in it.
   offsite @40 (credentials :T.Credentials)
       -> (err :T.Errno, mirrors :List(C.Mirror), backupJobs :List(C.BackupJob), now :T.Time);
-  changeOffsite @41 (credentials :T.Credentials, change :C.OffsiteChange, force :Bool) -> (err :T.Errno);
+  changeOffsite @41 (credentials :T.Credentials, change :C.OffsiteChange, force :Bool) -> (err :T.Errno, evicted :List(Text));
   # force: a claim ends the session of the receiver even if that still responds.
+  # evicted: of addMirror, the sessions that held leases in the tree and did not return them, as "HOST: MOUNT POINT".
   settings @42 (directory :UInt64, credentials :T.Credentials, after :UInt64)
       -> (err :T.Errno, directories :List(PathSettings), next :UInt64);
   # Of those at and below the directory that have any; in pieces, as quotas(). These three are for administrators, else PERM.

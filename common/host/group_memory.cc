@@ -42,14 +42,6 @@ std::string machineStateDirectory() {
   return chosen.empty() ? kRootStateDirectory : chosen;
 }
 
-std::string ownStateDirectory() {
-  // Empty for a user without a home.
-  if (geteuid() == 0) return machineStateDirectory();
-  auto chosen = pathInEnvironment("DFS_STATE_DIR", "");
-  if (chosen.empty()) chosen = pathInEnvironment("XDG_STATE_HOME", "/dfs");
-  return chosen.empty() ? pathInEnvironment("HOME", "/.local/state/dfs") : chosen;
-}
-
 std::string groupFileIn(const std::string& directory, const AddressSet& configured) {
   // Empty if there is no safe place: a home directory may lie on the very cluster that is being looked for.
   if (directory.empty() || dfsMountHolding(mountPath(directory)) != nullptr) return "";
@@ -109,6 +101,13 @@ std::string newestGroupFile(const AddressSet& configured) {
 }
 
 }  // namespace
+
+std::string ownStateDirectory() {
+  if (geteuid() == 0) return machineStateDirectory();
+  auto chosen = pathInEnvironment("DFS_STATE_DIR", "");
+  if (chosen.empty()) chosen = pathInEnvironment("XDG_STATE_HOME", "/dfs");
+  return chosen.empty() ? pathInEnvironment("HOME", "/.local/state/dfs") : chosen;
+}
 
 GroupMemory groupMemoryFor(const std::vector<std::string>& configured) {
   auto key = networkAddresses(configured);

@@ -14,6 +14,8 @@
 
 namespace dfs {
 
+std::string ownStateDirectory();  // empty for a user without a home
+
 GroupMemory groupMemoryFor(const std::vector<std::string>& configured);
 // Reads this user's file, or root's if that is newer. Unix sockets are neither keys nor remembered. Nothing is saved for a group
 // whose addresses are all configured, or for a single name server.

@@ -99,7 +99,8 @@ Client::Client(Env& env, VfsOptions options)
       directories_(kernel_, cache_, directoryLeases_, listAhead_, metadata_, accesses_, files_,
                    attributes_, refs_),
       copyWriter_(session_.clock(), storage_.reader(), setter_, xattrs_, writes_),
-      copies_(session_, metadata_, refs_, openFiles_, lookups_, creator_, namespace_, copyWriter_),
+      copies_(session_, metadata_, refs_, openFiles_, lookups_, creator_, namespace_, copyWriter_,
+              options_.localCopies),
       recovery_(session_, kernel_, files_, locks_, sqlite_, leases_, replay_, copies_, tasks_,
                 options_.recoversWork),
       quotas_(metadata_, statfs_, credits_, soft_, options_.readOnly),
@@ -140,7 +141,7 @@ Client::Client(Env& env, VfsOptions options)
                  tasks_}),
       lifecycle_({env.clock, options_, session_, kernel_, cache_, accesses_, oplog_, files_,
                   syncer_, attributes_, refs_, pastTree_, router_, housekeeper_, events_, transfer_,
-                  tasks_}) {
+                  recovery_, tasks_}) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);
   mutations_.setListener(recalls_);

@@ -98,6 +98,8 @@ kj::Promise<void> ClientLifecycle::unlessLockedOut(kj::Promise<void> saving) {
 
 Task<void> ClientLifecycle::stop() {
   auto failure = co_await attempt(unlessLockedOut(saveBeforeEnd()));
+  if (parts_.session.lockout().isActive() && parts_.options.localCopies != nullptr)
+    co_await parts_.recovery.keepAllLocally();
   co_await unlessLockedOut(endSession());
   KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
 }

@@ -31,6 +31,7 @@ class ClientLifecycle {
     Housekeeper& housekeeper;
     SessionEvents& events;
     ClientTransfer& transfer;
+    Recovery& recovery;
     kj::TaskSet& tasks;
   };
   explicit ClientLifecycle(const Parts& parts) : parts_(parts) {}

@@ -40,7 +40,7 @@ Task<Outcome<std::vector<PathSettings>>> OffsiteClient::askSettings(InodeId dire
   co_return kj::mv(all);
 }
 
-Task<Errno> OffsiteClient::change(Caller caller, Fill fill, bool force) {
+Task<Outcome<Offsite::Evicted>> OffsiteClient::ask(Caller caller, Fill fill, bool force) {
   auto make = [&](schema::Session::Client& session) {
     auto request = session.changeOffsiteRequest();
     toWire(caller, request.initCredentials());
@@ -49,12 +49,20 @@ Task<Errno> OffsiteClient::change(Caller caller, Fill fill, bool force) {
     return request;
   };
   auto answer = co_await soft_(askChecked<schema::Session::ChangeOffsiteResults>(metadata_, make));
-  co_return answer.err();
+  if (!answer.ok()) co_return answer.err();
+  Evicted evicted;
+  for (auto one : answer->getEvicted()) evicted.emplace_back(one.cStr());
+  co_return kj::mv(evicted);
 }
 
-kj::Promise<Errno> OffsiteClient::addMirror(MirrorInfo mirror, Caller caller) {
-  return change(kj::mv(caller),
-                [mirror = kj::mv(mirror)](auto to) { toWire(mirror, to.initAddMirror()); });
+Task<Errno> OffsiteClient::change(Caller caller, Fill fill, bool force) {
+  auto done = co_await ask(kj::mv(caller), kj::mv(fill), force);
+  co_return done.err();
+}
+
+kj::Promise<Outcome<Offsite::Evicted>> OffsiteClient::addMirror(MirrorInfo mirror, Caller caller) {
+  auto fill = [mirror = kj::mv(mirror)](auto to) { toWire(mirror, to.initAddMirror()); };
+  return ask(kj::mv(caller), kj::mv(fill), false);
 }
 
 kj::Promise<Errno> OffsiteClient::claimMirror(InodeId directory, bool force, Caller caller) {

@@ -19,7 +19,7 @@ class OffsiteClient final : public Offsite {
                                                                 Caller caller) override {
     return soft_(askSettings(directory, kj::mv(caller)));
   }
-  kj::Promise<Errno> addMirror(MirrorInfo mirror, Caller caller) override;
+  kj::Promise<Outcome<Evicted>> addMirror(MirrorInfo mirror, Caller caller) override;
   kj::Promise<Errno> claimMirror(InodeId directory, bool force, Caller caller) override;
   kj::Promise<Errno> putMirror(MirrorInfo mirror, Caller caller) override;
   kj::Promise<Errno> removeMirror(InodeId directory, Caller caller) override;
@@ -29,6 +29,7 @@ class OffsiteClient final : public Offsite {
  private:
   using Fill = kj::Function<void(schema::OffsiteChange::Builder)>;
   Task<Outcome<std::vector<PathSettings>>> askSettings(InodeId directory, Caller caller);
+  Task<Outcome<Evicted>> ask(Caller caller, Fill fill, bool force);
   Task<Errno> change(Caller caller, Fill fill, bool force = false);
 
   MetadataClient& metadata_;

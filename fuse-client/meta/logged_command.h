@@ -36,6 +36,7 @@ struct ReplayResult {
   std::set<InodeId> lost =
       {};  // by steps that were left out or went to another name; the log has their paths
   std::set<InodeId> unprotected = {};  // a change of their mode or owner was left out
+  std::set<InodeId> misplaced = {};    // their removal, or their move to another directory, was
 };
 
 }  // namespace dfs

@@ -26,8 +26,8 @@ bool setsOwner(schema::Command::Do::Reader what) {
   return what.getSetattr().getSet().getUid() || what.getSetattr().getSet().getGid();
 }
 
-capnp::Data::Reader nameBytes(const std::string& name) {
-  return kj::StringPtr(name.c_str()).asBytes();
+bool leavesDirectory(schema::Command::Do::Reader what) {
+  return what.isUnlink() || what.getRename().getFromParent() != what.getRename().getToParent();
 }
 
 }  // namespace
@@ -44,31 +44,88 @@ Task<ReplayResult> MetadataReplay::run() {
   // This waits until the old session's leases have passed on, and with them its locks.
   co_await server_.stateOf(steps_.front().versions.front().ino);
   co_await dropApplied();
-  std::set<InodeId> lost;
   for (auto& step : steps_) {
     for (auto& one : step.versions) versions_.try_emplace(one.ino, one.before);
     modes_.try_emplace(step.subject, step.modeBefore);
+  }
+  auto net = netEffectOf(kj::mv(steps_));
+  steps_ = kj::mv(net.steps);
+  std::map<InodeId, const Step*> lastDropped;
+  for (auto& step : net.dropped) {
+    lastDropped[step.subject] = &step;
+    if (leavesDirectory(step.root().getDo())) result_.misplaced.insert(step.subject);
+  }
+  for (auto& step : steps_) {
     auto err = Errno::IO;
     for (uint64_t era = 0; err == Errno::IO && era != session_.era();) {
       era = session_.era();
       err = co_await repeat(step);
     }
     if (err == Errno::OK) continue;
-    for (auto& one : step.versions) lost.insert(one.ino);
+    noteLost(step);
     auto what = step.root().asReader().getDo();
-    if (setsMode(what) || setsOwner(what)) unprotected_.insert(step.subject);
-    auto last = co_await askLastUse(session_, step.subject, WorkOrigin());
-    auto entry = entryOf(step);
-    if (entry.first) last.path = co_await pathForLog(session_, entry.first, entry.second);
+    if (setsMode(what) || setsOwner(what)) result_.unprotected.insert(step.subject);
+    auto path = co_await pathOf(step);
     KJ_LOG(ERROR, "a metadata change of the ended session conflicts with later work and is dropped",
-           last.path.c_str(), nameOf(err));
+           path.c_str(), nameOf(err));
   }
-  co_await logDiverted();
-  for (auto& step : steps_) {
-    if (step.root().getDo().isCreate() && diverted_.contains(step.subject))
-      lost.insert(entryOf(step).first);
+  for (auto& step : net.dropped) co_await drop(step, lastDropped.at(step.subject) == &step);
+  co_return kj::mv(result_);
+}
+
+void MetadataReplay::noteLost(Step& step) {
+  for (auto& one : step.versions) result_.lost.insert(one.ino);
+  if (auto directory = entryOf(step).first) result_.lost.insert(directory);
+  if (auto name = keyOfNewName(step.root().getDo())) result_.lost.insert(name);
+}
+
+Task<std::string> MetadataReplay::pathOf(Step& step) {
+  auto entry = entryOf(step);
+  if (entry.first) co_return co_await pathForLog(session_, entry.first, entry.second);
+  auto last = co_await askLastUse(session_, step.subject, WorkOrigin());
+  co_return kj::mv(last.path);
+}
+
+Task<void> MetadataReplay::drop(Step& step, bool isLastOfSubject) {
+  bool isRemoval = step.root().getDo().isUnlink();
+  if (isRemoval) {
+    auto state = co_await server_.stateOf(step.subject);
+    if (state.links == 0) co_return;  // others have removed it too
   }
-  co_return ReplayResult{.lost = kj::mv(lost), .unprotected = kj::mv(unprotected_)};
+  noteLost(step);
+  auto path = co_await pathOf(step);
+  if (isRemoval) {
+    KJ_LOG(ERROR, "a removal that the ended session had not sent is dropped", path.c_str());
+    co_return;
+  }
+  auto rename = step.root().asReader().getDo().getRename();
+  auto target =
+      co_await pathForLog(session_, InodeId(rename.getToParent()), textOf(rename.getToName()));
+  KJ_LOG(ERROR, "a rename that the ended session had not sent is dropped", path.c_str(),
+         target.c_str());
+  bool isWhereItBelongs =
+      !result_.misplaced.contains(step.subject) && !result_.unprotected.contains(step.subject);
+  if (step.replaced && isLastOfSubject && isWhereItBelongs) co_await linkUnfinishedSave(step);
+}
+
+Task<void> MetadataReplay::linkUnfinishedSave(Step& rename) {
+  // Its temporary name stays, but nobody would look for it there.
+  bool hasPassed = co_await hasLockPassed(rename.subject);
+  if (hasPassed) co_return;
+  auto wanted = rename.root().asReader().getDo().getRename();
+  auto name =
+      recoveredName(textOf(wanted.getToName()), rename.subject, session_.clock().wallTime());
+  capnp::MallocMessageBuilder message;
+  auto command = message.initRoot<schema::Command>();
+  command.setCredentials(rename.root().getCredentials());
+  auto link = command.getDo().initLink();
+  link.setIno(rename.subject.value);
+  link.setParent(wanted.getToParent());
+  link.setName(dataOf(name));
+  auto err = co_await send(command, Precondition());
+  if (err != Errno::OK) co_return;
+  auto path = co_await pathForLog(session_, InodeId(wanted.getToParent()), name);
+  KJ_LOG(ERROR, "the file that it would have put in place is kept as", path.c_str());
 }
 
 Task<void> MetadataReplay::dropApplied() {
@@ -81,6 +138,11 @@ Task<void> MetadataReplay::dropApplied() {
     co_return;
   }
   auto count = co_await guessApplied();
+  for (auto i = count; i < steps_.size(); ++i) {
+    if (!steps_[i].root().getDo().isCreate()) continue;
+    auto state = co_await server_.stateOf(steps_[i].subject);
+    if (state.version != 0) count = i + 1;
+  }
   steps_.erase(steps_.begin(), steps_.begin() + static_cast<ptrdiff_t>(count));
 }
 
@@ -99,20 +161,17 @@ Task<size_t> MetadataReplay::guessApplied() {
   co_return 0;
 }
 
+Task<bool> MetadataReplay::hasLockPassed(InodeId subject) {
+  if (origin_.locked.empty()) co_return false;
+  auto last = co_await askLastUse(session_, subject, origin_);
+  co_return last.lockPassed;
+}
+
 Task<Errno> MetadataReplay::repeat(Step& step) {
-  if (!origin_.locked.empty()) {
-    auto last = co_await askLastUse(session_, step.subject, origin_);
-    if (last.lockPassed) co_return Errno::BUSY;
-  }
-  auto what = step.root().asReader().getDo();
-  if (what.isCreate()) co_return co_await create(step);
-  if (what.isUnlink() || what.isRename()) co_return co_await renameOrRemove(step);
-  Precondition unchanged{expected(step.subject)};
-  auto err = Errno::CHANGED;
-  if (!diverted_.contains(step.subject)) err = co_await send(step.root(), unchanged);
-  if (err == Errno::OK) modes_[step.subject] = step.mode;
-  if (err == Errno::CHANGED && setsMode(what)) err = co_await narrowMode(step);
-  co_return err;
+  bool hasPassed = co_await hasLockPassed(step.subject);
+  if (hasPassed) co_return Errno::BUSY;
+  if (step.root().getDo().isCreate()) co_return co_await create(step);
+  co_return co_await changeAttributes(step);
 }
 
 Task<Errno> MetadataReplay::create(Step& step) {
@@ -124,59 +183,30 @@ Task<Errno> MetadataReplay::create(Step& step) {
   auto err = co_await send(step.root(), Precondition());
   if (err != Errno::EXIST) co_return err;
 
+  noteLost(step);
   auto name = recoveredName(entryOf(step).second, step.subject, session_.clock().wallTime());
-  what.setName(nameBytes(name));
+  what.setName(dataOf(name));
   what.setMode(what.getMode() & 0700);
-  diverted_[step.subject] = name;
-  co_return co_await send(step.root(), Precondition());
-}
-
-Task<void> MetadataReplay::logDiverted() {
-  for (auto& step : steps_) {
-    if (!step.root().getDo().isCreate() || !diverted_.contains(step.subject)) continue;
-    auto state = co_await server_.stateOf(step.subject);
-    if (state.links == 0) continue;
-    auto path = co_await pathForLog(session_, entryOf(step).first, diverted_.at(step.subject));
-    KJ_LOG(ERROR, "a name was taken while this mount was unreachable; its own version is kept as",
-           path.c_str());
-  }
-}
-
-Task<Errno> MetadataReplay::renameOrRemove(Step& step) {
-  auto name = diverted_.contains(step.subject) ? diverted_.at(step.subject) : entryOf(step).second;
-  auto what = step.root().getDo();
-  if (what.isUnlink()) {
-    what.getUnlink().setName(nameBytes(name));
-  } else {
-    what.getRename().setFromName(nameBytes(name));
-    what.getRename().setNoReplace(!step.replaced);
-  }
-  Precondition unchanged{expected(step.subject), expected(step.replaced)};
-  auto err = co_await send(step.root(), unchanged);
-  if (err == Errno::CHANGED && what.isUnlink()) {
-    auto state = co_await server_.stateOf(step.subject);
-    if (state.links == 0) err = Errno::OK;  // others have removed it too
-  }
-  bool wasDiverted = err == Errno::OK && diverted_.erase(step.subject) != 0;
-  if (wasDiverted && what.isRename()) err = co_await restoreMode(step.subject);
-  co_return err;
-}
-
-Task<Errno> MetadataReplay::restoreMode(InodeId ino) {
-  // It stays private if a step was dropped that may have been meant to protect it.
-  if (unprotected_.contains(ino)) co_return Errno::OK;
-  auto now = co_await server_.stateOf(ino);
-  if (now.mode == modes_[ino]) co_return Errno::OK;
-  auto& creation = *std::ranges::find(steps_, ino, &Step::subject);
-  if ((now.mode & kSetGid) == 0) co_return co_await chmod(creation, modes_[ino], expected(ino));
-  // It has inherited that bit, which a chmod by somebody outside its group would clear.
-  constexpr auto kFsetid = uint64_t{1} << static_cast<uint8_t>(Capability::FSETID);
-  auto credentials = creation.root().getCredentials();
-  credentials.setCapabilities(credentials.getCapabilities() | kFsetid);
-  auto err = co_await chmod(creation, modes_[ino], expected(ino));
+  diverted_.insert(step.subject);
+  err = co_await send(step.root(), Precondition());
   if (err != Errno::OK) co_return err;
-  now = co_await server_.stateOf(ino);  // a restricted machine has no capabilities
-  co_return now.mode == modes_[ino] ? Errno::OK : Errno::PERM;
+  auto path = co_await pathOf(step);
+  KJ_LOG(ERROR, "a name is taken, so what the ended session had put there is kept as",
+         path.c_str());
+  co_return Errno::OK;
+}
+
+Task<Errno> MetadataReplay::changeAttributes(Step& step) {
+  auto what = step.root().asReader().getDo();
+  if (diverted_.contains(step.subject) && setsMode(what)) co_return Errno::OK;  // it stays private
+  // What was meant for another place must not open it here.
+  bool mayOpenIt = result_.misplaced.contains(step.subject) && (setsMode(what) || setsOwner(what));
+  Precondition unchanged{expected(step.subject)};
+  auto err = Errno::CHANGED;
+  if (!mayOpenIt) err = co_await send(step.root(), unchanged);
+  if (err == Errno::OK) modes_[step.subject] = step.mode;
+  if (err == Errno::CHANGED && setsMode(what)) err = co_await narrowMode(step);
+  co_return err;
 }
 
 Task<Errno> MetadataReplay::narrowMode(Step& step) {

@@ -3,10 +3,10 @@
 //
 // Thread: the loop's. Owner: the promise of its one run.
 // Invariants:
-//   1. Each step carries the versions that it expects, and the state machine checks them (X2). So
-//      nothing that others have changed since is replaced, renamed, removed or made more accessible.
-//   2. A step that the name server has applied is not sent again.
-//   3. No step begins once a lock that was held at the time has passed on.
+//   1. It only adds names and changes attributes. Others may have been shown any name that the name server has.
+//   2. A change of attributes carries the version that it expects (X2), so nothing that others have changed is made more accessible.
+//   3. A step that the name server has applied is not sent again.
+//   4. No step begins once a lock that was held at the time has passed on.
 
 #include "fuse-client/meta/conditional_commands.h"
 #include "fuse-client/remote/last_use.h"
@@ -29,18 +29,21 @@ class MetadataReplay {
   Task<ReplayResult> run();
 
  private:
-  // The steps that these take are members.
+  // The steps that these take outlive their tasks.
   Task<void> dropApplied();
   Task<size_t> guessApplied();  // how many steps, for a name server that does not know
+  Task<void> drop(Step& step, bool isLastOfSubject);  // a removal or a rename
+  Task<void> linkUnfinishedSave(Step& rename);
   Task<Errno> repeat(Step& step);
+  Task<bool> hasLockPassed(InodeId subject);
   Task<Errno> create(Step& step);
-  Task<void> logDiverted();  // at the end: later steps may rename or remove them
-  Task<Errno> renameOrRemove(Step& step);
-  Task<Errno> restoreMode(InodeId ino);  // of a diverted file that has got its final name
+  Task<Errno> changeAttributes(Step& step);
   Task<Errno> narrowMode(Step& step);
   Task<Errno> chmod(Step& step, uint32_t mode, Precondition::Expected subject);  // as its caller
   Task<Errno> send(schema::Command::Reader command, Precondition precondition);
   Precondition::Expected expected(InodeId ino) const;
+  void noteLost(Step& step);
+  Task<std::string> pathOf(Step& step);
 
   Session& session_;
   ConditionalCommands server_;
@@ -49,8 +52,8 @@ class MetadataReplay {
   // As this mount's own work has left them. A replayed step gets a later time than was predicted.
   std::map<InodeId, uint64_t> versions_;
   std::map<InodeId, uint32_t> modes_;
-  std::map<InodeId, std::string> diverted_;  // created under this name, because theirs was taken
-  std::set<InodeId> unprotected_;            // a change of their mode, ACL or owner was dropped
+  std::set<InodeId> diverted_;  // created under another name, and private, because theirs was taken
+  ReplayResult result_;
 };
 
 OpLog::Replay metadataReplayOf(Session& session, Mutations& mutations, WorkOrigin origin);

@@ -73,6 +73,7 @@ class OpLog {
   using Replay = kj::Function<kj::Promise<ReplayResult>(std::vector<LoggedCommand>)>;
   void sessionEnded(kj::Maybe<Replay> replay);  // null: what is queued is lost
   bool leftUnprotected(InodeId ino) const { return unprotected_.contains(ino); }  // the last replay
+  bool leftMisplaced(InodeId ino) const { return misplaced_.contains(ino); }      // likewise
 
   uint64_t contradicted() const {
     return contradicted_;
@@ -129,7 +130,7 @@ class OpLog {
   Recorder recorder_;
   std::vector<LoggedCommand> inherited_;  // they count in `added_`; the queue is empty meanwhile
   std::vector<uint64_t> inheritedLocks_;  // files that were locked while these were queued
-  std::set<InodeId> unprotected_;
+  std::set<InodeId> unprotected_, misplaced_;
 };
 
 }  // namespace dfs

@@ -222,6 +222,18 @@ kj::Maybe<Prediction> Predictor::unlink(const Rights& by, schema::Unlink::Reader
   return nullptr;
 }
 
+bool Predictor::handDownTheSame(const Around& one, const Around& other) {
+  // A replay creates a new file where it has ended up (D5), which must give it no other group or ACL.
+  auto group = [](const Around& of) {
+    return (of.state.mode & kSetGid) != 0 ? of.state.gid : UINT32_MAX;
+  };
+  if (group(one) != group(other)) return false;
+  const Acl none;
+  const auto* first = one.attr->getXattrs() ? defaultAcl_(one.ino) : &none;
+  const auto* second = other.attr->getXattrs() ? defaultAcl_(other.ino) : &none;
+  return first != nullptr && second != nullptr && first->entries() == second->entries();
+}
+
 kj::Maybe<Prediction> Predictor::rename(const Rights& by, schema::Rename::Reader r, Time& now) {
   // A directory stays in its parent and replaces nothing: only the name server can rule out a cycle.
   if (r.getExchange() || r.getWhiteout() || !isPlain(r.getToName())) return nullptr;
@@ -241,6 +253,7 @@ kj::Maybe<Prediction> Predictor::rename(const Rights& by, schema::Rename::Reader
     bool leaves = source.ino != target.ino;
     if ((leaves || replaced) && moved->getKind() == schema::Kind::DIRECTORY) return nullptr;
     if (replaced.value == moved->getIno()) return nullptr;
+    if (leaves && !handDownTheSame(source, target)) return nullptr;
     auto foreseen = newAnswer(InodeId(moved->getIno()));
     foreseen.replaced = replaced;
     auto answer = foreseen.message->getRoot<schema::Session::ApplyResults>();

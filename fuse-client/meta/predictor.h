@@ -52,6 +52,7 @@ class Predictor {
   kj::Maybe<schema::Attr::Reader> own(InodeId ino);
   // The attributes of what the mount has to itself, unless a command on its way may change them.
   struct Around;
+  bool handDownTheSame(const Around& one, const Around& other);
   kj::Maybe<Around> writable(const Rights& by, InodeId directory, Time& now);
   // Null also if names in it may not be changed, or that is not certain. `now` comes after its last change.
   kj::Maybe<schema::Attr::Reader> removable(const Rights& by, const Around& around, capnp::Data::Reader name);

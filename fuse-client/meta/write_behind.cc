@@ -63,7 +63,7 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
     return nullptr;
   }
   auto prediction = kj::mv(KJ_ASSERT_NONNULL(known));
-  if (oplog_.isNew(prediction.replaced)) return nullptr;  // a replay would create it again
+  if (oplog_.isNew(prediction.replaced)) return nullptr;  // its creation may be in flight
   if (command.hasPrecondition() && !surelyHolds(command.getPrecondition(), prediction))
     return nullptr;
   if (what.isRename() && leases_.policyOf(InodeId(what.getRename().getFromParent())) !=

@@ -61,7 +61,8 @@ MountFlags flagsOf(const MountOptions& options) {
   return flags;
 }
 
-VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sessionAt) {
+VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sessionAt,
+                        LocalCopies* localCopies) {
   VfsOptions vfs{options.nameservers,
                  hostName(),
                  options.mountpoint,
@@ -79,6 +80,7 @@ VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sess
                  groupMemoryFor(options.nameservers)};
   vfs.parallelDirectWrites = options.parallelDirectWrites;
   vfs.zone = options.zone;
+  vfs.localCopies = localCopies;
   vfs.programVersion = versionText();
   return vfs;
 }
@@ -86,7 +88,7 @@ VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sess
 }  // namespace
 
 Task<void> checkCluster(Env& env, MountOptions options) {
-  auto check = vfsOptionsOf(options, nullptr);
+  auto check = vfsOptionsOf(options, nullptr, nullptr);
   check.what = "dfs remount";
   check.isCommand = true;
   check.subdir.clear();  // it may have been renamed since
@@ -118,7 +120,7 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
       io_(io),
       env_(env),
       guard_(options.nameservers, kj::mv(guardPage)),
-      vfs_(newVfs(env, vfsOptionsOf(options, guard_.session()))),
+      vfs_(newVfs(env, vfsOptionsOf(options, guard_.session(), &localCopies_))),
       ops_(*vfs_, env.clock.timer(), callers_),
       channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)) {
   vfs_->setCallers(callers_);

@@ -11,6 +11,7 @@
 #include "fuse-client/fuse/invalidator.h"
 #include "fuse-client/fuse/ops.h"
 #include "fuse-client/mount/crash_recovery.h"
+#include "fuse-client/mount/local_copy_directory.h"
 #include "fuse-client/mount/mount_options.h"
 #include "fuse-client/mount/remount_listener.h"
 #include "fuse-client/process/guard.h"
@@ -74,6 +75,7 @@ class Mount {
   ProcCallerStatus callers_;
   Guard guard_;
   kj::Own<CrashRecovery> recovery_;  // null without a supervisor
+  LocalCopyDirectory localCopies_;
   kj::Own<Vfs> vfs_;
   FuseOps ops_;
   FuseChannel channel_;

@@ -6,7 +6,8 @@ namespace dfs {
 
 RecoveredCopies::RecoveredCopies(Session& session, MetadataClient& metadata, InodeRefs& refs,
                                  OpenFiles& openFiles, Lookups& lookups, FileCreator& creator,
-                                 Namespace& names, RecoveredCopyWriter& copyWriter)
+                                 Namespace& names, RecoveredCopyWriter& copyWriter,
+                                 LocalCopies* local)
     : session_(session),
       metadata_(metadata),
       refs_(refs),
@@ -14,7 +15,8 @@ RecoveredCopies::RecoveredCopies(Session& session, MetadataClient& metadata, Ino
       lookups_(lookups),
       creator_(creator),
       namespace_(names),
-      copyWriter_(copyWriter) {}
+      copyWriter_(copyWriter),
+      local_(local) {}
 
 Task<void> RecoveredCopies::keep(const UnsavedFile& unsaved) {
   auto turn = co_await copying_.alone();
@@ -30,9 +32,35 @@ Task<void> RecoveredCopies::keep(const UnsavedFile& unsaved) {
     saved = co_await save(unsaved, original, last.path == path);
   }
   if (!saved.ok()) {
+    KJ_LOG(WARNING, "the cluster takes no recovered copy", path.c_str(), nameOf(saved.err()));
+    saved = co_await saveLocally(unsaved, true);
+  }
+  logResult(path, kj::mv(saved));
+}
+
+Task<void> RecoveredCopies::keepLocally(const UnsavedFile& unsaved) {
+  auto saved = co_await saveLocally(unsaved, false);
+  logResult(unsaved.name.name, kj::mv(saved));
+}
+
+Task<Outcome<std::string>> RecoveredCopies::saveLocally(const UnsavedFile& unsaved,
+                                                        bool withOlder) {
+  if (local_ == nullptr) co_return Errno::NOT_SUP;
+  auto name = recoveredName(unsaved.name.name, unsaved.ino, session_.clock().wallTime());
+  auto made = co_await local_->create(name, unsaved.owner.uid);
+  if (!made.ok()) co_return made.err();
+  bool partial = false;
+  auto err = co_await copyWriter_.fillLocal(unsaved, *made->file, withOlder, partial);
+  if (err != Errno::OK) co_return err;
+  partial_ = partial;
+  co_return made->path + " on this machine";
+}
+
+void RecoveredCopies::logResult(const std::string& path, Outcome<std::string> saved) const {
+  if (!saved.ok()) {
     KJ_LOG(ERROR, "unsynced writes could be neither committed nor kept in a copy", path.c_str(),
            nameOf(saved.err()));
-    co_return;
+    return;
   }
   auto where = kj::str(path.c_str(), " is kept as ", saved->c_str(),
                        partial_ ? ", without some of its older contents" : "");
@@ -53,9 +81,10 @@ Task<Outcome<std::string>> RecoveredCopies::save(const UnsavedFile& unsaved,
     if (sameRules) beside.to.mode |= unsaved.owner.mode & now->mode & 0066;
     rights.to.uid = beside.to.uid = now->uid;
   }
+  auto era = session_.era();
   if (unsaved.name.directory) {
     auto saved = co_await saveIn(unsaved, unsaved.name.directory, beside);
-    if (saved.err() != Errno::STALE && saved.err() != Errno::NO_ENT) co_return kj::mv(saved);
+    if (saved.ok() || era != session_.era()) co_return kj::mv(saved);
   }
   auto directory = co_await fallbackDirectory(unsaved.ino, rights);
   if (!directory.ok()) co_return directory.err();

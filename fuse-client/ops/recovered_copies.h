@@ -16,6 +16,7 @@
 #include "fuse-client/ops/recovered_copy_writer.h"
 #include "fuse-client/remote/last_use.h"
 #include "fuse-client/remote/session.h"
+#include "fuse-client/vfs/local_copies.h"
 #include "fuse-client/write/journal_replay.h"
 
 namespace dfs {
@@ -24,17 +25,21 @@ class RecoveredCopies {
  public:
   RecoveredCopies(Session& session, MetadataClient& metadata, InodeRefs& refs, OpenFiles& openFiles,
                   Lookups& lookups, FileCreator& creator, Namespace& names,
-                  RecoveredCopyWriter& copyWriter);
+                  RecoveredCopyWriter& copyWriter, LocalCopies* local);
   KJ_DISALLOW_COPY(RecoveredCopies);
 
   Task<void> keep(const UnsavedFile& unsaved);
-  // Beside the original, or in recovered-UID at the mount's root if that directory is gone; logs where. `unsaved` outlives the task.
+  // Beside the original, else in recovered-UID at the mount's root, else on this machine's disk; logs where.
+  Task<void> keepLocally(const UnsavedFile& unsaved);  // without a call to any server
+                                                       // `unsaved` outlives these tasks.
 
  private:
   Task<Outcome<std::string>> save(const UnsavedFile& unsaved, kj::Maybe<Attr> original,
                                   bool samePlace);
   // The copy's path. `original`: as it is now.
   Task<Outcome<std::string>> saveIn(const UnsavedFile& unsaved, InodeId directory, SetAttr rights);
+  Task<Outcome<std::string>> saveLocally(const UnsavedFile& unsaved, bool withOlder);
+  void logResult(const std::string& path, Outcome<std::string> saved) const;
   Task<Outcome<InodeId>> fallbackDirectory(InodeId file, SetAttr rights);  // counts a lookup
 
   Session& session_;
@@ -45,6 +50,7 @@ class RecoveredCopies {
   FileCreator& creator_;
   Namespace& namespace_;
   RecoveredCopyWriter& copyWriter_;
+  LocalCopies* const local_;  // may be null
 
   FifoLock copying_;      // one at a time
   bool partial_ = false;  // of that one: some older contents are missing and read as zeros

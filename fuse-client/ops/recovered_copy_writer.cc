@@ -46,8 +46,8 @@ Task<Errno> RecoveredCopyWriter::fill(const UnsavedFile& unsaved, Vfs::Created c
     auto set = co_await setter_.setattr(ino, rights, handle, maker);
     err = set.err();
   }
-  if (err == Errno::OK) err = co_await copyPublished(unsaved, handle, partial);
-  if (err == Errno::OK) err = co_await copyJournal(unsaved, handle);
+  if (err == Errno::OK) err = co_await copyPublished(unsaved, Target{handle}, partial);
+  if (err == Errno::OK) err = co_await copyJournal(unsaved, Target{handle});
   if (err == Errno::QUOTA) {
     partial = true;
     name = recoveredName(unsaved.name.name.substr(0, kListStemBytesMax) + ".writes", unsaved.ino,
@@ -58,14 +58,29 @@ Task<Errno> RecoveredCopyWriter::fill(const UnsavedFile& unsaved, Vfs::Created c
     rights.to.size = 0;
     auto emptied = co_await setter_.setattr(ino, rights, handle, maker);
     err = emptied.err();
-    if (err == Errno::OK) err = co_await packJournal(unsaved, handle);
+    if (err == Errno::OK) err = co_await packJournal(unsaved, Target{handle});
   }
   auto synced = co_await writes_.fsync(ino, false, handle);
   if (err == Errno::OK) err = synced;
   co_return err;
 }
 
-Task<Errno> RecoveredCopyWriter::copyPublished(const UnsavedFile& unsaved, FileHandle to,
+Task<Errno> RecoveredCopyWriter::fillLocal(const UnsavedFile& unsaved, DiskFile& copy,
+                                           bool withOlder, bool& partial) {
+  Target to{0, &copy};
+  partial = unsaved.contents.publishedSize() != 0;
+  auto err = co_await copy.truncate(unsaved.contents.map().size());
+  if (err == Errno::OK && withOlder) err = co_await copyPublished(unsaved, to, partial);
+  if (err == Errno::NO_SPACE) {  // the unsaved writes matter most
+    partial = true;
+    err = co_await copy.punch(0, unsaved.contents.map().size());
+  }
+  if (err == Errno::OK) err = co_await copyJournal(unsaved, to);
+  if (err == Errno::OK) err = co_await copy.sync();
+  co_return err;
+}
+
+Task<Errno> RecoveredCopyWriter::copyPublished(const UnsavedFile& unsaved, Target to,
                                                bool& partial) {
   // The old blocks, as far as they still exist.
   auto& map = unsaved.contents.map();
@@ -89,7 +104,7 @@ Task<Errno> RecoveredCopyWriter::copyPublished(const UnsavedFile& unsaved, FileH
   co_return Errno::OK;
 }
 
-Task<Errno> RecoveredCopyWriter::copyJournal(const UnsavedFile& unsaved, FileHandle to) {
+Task<Errno> RecoveredCopyWriter::copyJournal(const UnsavedFile& unsaved, Target to) {
   auto& journal = unsaved.contents.journal();
   WriteHow how{.acknowledged = !isScattered(unsaved.contents)};
   auto err = Errno::OK;
@@ -97,15 +112,17 @@ Task<Errno> RecoveredCopyWriter::copyJournal(const UnsavedFile& unsaved, FileHan
     auto change = journal.read(at);
     if (change.kind == FileChange::Kind::WRITE) {
       err = co_await write(to, change.offset, kj::mv(change.data), how);
+    } else if (change.kind == FileChange::Kind::ZERO && to.local != nullptr) {
+      err = co_await to.local->punch(change.offset, change.bytes);
     } else if (change.kind == FileChange::Kind::ZERO) {
-      err = co_await writes_.fallocate(to, SpaceChange::PUNCH, change.offset, change.bytes, true,
-                                       nullptr);
+      err = co_await writes_.fallocate(to.handle, SpaceChange::PUNCH, change.offset, change.bytes,
+                                       true, nullptr);
     }
   }
   co_return err;
 }
 
-Task<Errno> RecoveredCopyWriter::packJournal(const UnsavedFile& unsaved, FileHandle to) {
+Task<Errno> RecoveredCopyWriter::packJournal(const UnsavedFile& unsaved, Target to) {
   auto& journal = unsaved.contents.journal();
   WriteHow how{.append = true, .acknowledged = true};
   auto err = Errno::OK;
@@ -120,8 +137,7 @@ Task<Errno> RecoveredCopyWriter::packJournal(const UnsavedFile& unsaved, FileHan
   co_return err;
 }
 
-Task<Errno> RecoveredCopyWriter::writeSparse(FileHandle to, uint64_t offset,
-                                             kj::Array<kj::byte> data) {
+Task<Errno> RecoveredCopyWriter::writeSparse(Target to, uint64_t offset, kj::Array<kj::byte> data) {
   auto part = [&data](UnitRun run) {
     return data.slice(run.span().offset, std::min<size_t>(run.span().end(), data.size()));
   };
@@ -133,10 +149,11 @@ Task<Errno> RecoveredCopyWriter::writeSparse(FileHandle to, uint64_t offset,
   co_return Errno::OK;
 }
 
-Task<Errno> RecoveredCopyWriter::write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data,
+Task<Errno> RecoveredCopyWriter::write(Target to, uint64_t offset, kj::Array<kj::byte> data,
                                        WriteHow how) {
+  if (to.local != nullptr) co_return co_await to.local->write(offset, data);
   auto bytes = data.size();
-  auto written = co_await writes_.write(to, offset, kj::mv(data), how, nullptr);
+  auto written = co_await writes_.write(to.handle, offset, kj::mv(data), how, nullptr);
   co_return written.ok() && *written < bytes ? Errno::IO : written.err();
 }
 

@@ -23,12 +23,20 @@ class RecoveredCopyWriter {
   // Sets owner and mode of the empty `copy`, fills it and syncs it. Over quota it holds a list of the writes
   // instead, and `name` is changed to say so. partial: older contents are missing. References outlive the task.
 
+  Task<Errno> fillLocal(const UnsavedFile& unsaved, DiskFile& copy, bool withOlder, bool& partial);
+  // Likewise on this machine's disk. withOlder: the stores can be asked for the older contents.
+
  private:
-  Task<Errno> copyPublished(const UnsavedFile& unsaved, FileHandle to, bool& partial);
-  Task<Errno> copyJournal(const UnsavedFile& unsaved, FileHandle to);
-  Task<Errno> packJournal(const UnsavedFile& unsaved, FileHandle to);  // format: dfs-mount(8)
-  Task<Errno> writeSparse(FileHandle to, uint64_t offset, kj::Array<kj::byte> data);
-  Task<Errno> write(FileHandle to, uint64_t offset, kj::Array<kj::byte> data, WriteHow how);
+  struct Target {
+    FileHandle handle = 0;
+    DiskFile* local = nullptr;  // instead
+  };
+
+  Task<Errno> copyPublished(const UnsavedFile& unsaved, Target to, bool& partial);
+  Task<Errno> copyJournal(const UnsavedFile& unsaved, Target to);
+  Task<Errno> packJournal(const UnsavedFile& unsaved, Target to);  // format: dfs-mount(8)
+  Task<Errno> writeSparse(Target to, uint64_t offset, kj::Array<kj::byte> data);
+  Task<Errno> write(Target to, uint64_t offset, kj::Array<kj::byte> data, WriteHow how);
 
   Clock& clock_;
   StoreReader& storage_;

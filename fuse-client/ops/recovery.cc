@@ -27,7 +27,8 @@ void Recovery::sessionEnded(SessionId session) {
     file->lease().sessionEnded(session_.era());
     if (file->held()) files_.dropLease(*file);
     if (file->kernel().cache().present) files_.dropStalePages(*file);
-    KJ_IF_MAYBE(work, unsaved) tasks_.add(recover(kj::addRef(*file), kj::mv(*work)));
+    KJ_IF_MAYBE(work, unsaved)
+      tasks_.add(recover(kj::addRef(*file), kj::refcounted<Unsaved>(kj::mv(*work))));
     leases_.wakeWaiters(*file);
   }
   files_.outdateSummaries();
@@ -82,7 +83,25 @@ UnsavedFile Recovery::takeUnsaved(File& file, SessionId session) {
           kj::mv(name), file.ownership(),    !file.lacksXattrs()};
 }
 
-Task<void> Recovery::recover(kj::Own<File> file, UnsavedFile unsaved) {
+Task<void> Recovery::keepAllLocally() {
+  kj::Vector<kj::Own<Unsaved>> all;
+  for (auto* file : files_.all()) {
+    if (file->unlinked()) continue;
+    if (auto waiting = recovering_.find(file->ino()); waiting != recovering_.end()) {
+      all.add(kj::addRef(*waiting->second));
+    } else if (!file->contents().journal().empty()) {
+      all.add(kj::refcounted<Unsaved>(takeUnsaved(*file, session_.id())));
+    }
+  }
+  for (auto& one : all) {
+    if (!one->file.contents.journal().empty()) co_await copies_.keepLocally(one->file);
+  }
+}
+
+Task<void> Recovery::recover(kj::Own<File> file, kj::Own<Unsaved> work) {
+  auto& unsaved = work->file;
+  recovering_[unsaved.ino] = kj::addRef(*work);
+  KJ_DEFER(recovering_.erase(unsaved.ino));
   file->beginRecovery(session_.era());
   KJ_DEFER(file->endRecovery());
   auto err = Errno::IO;

@@ -27,11 +27,18 @@ class Recovery {
   kj::Maybe<WorkOrigin> originOfWork(SessionId session, uint64_t sinceMs);
   // Of what was done since that bootMs. Null: this client does not recover the work of ended sessions.
 
+  Task<void> keepAllLocally();  // at the end of a revoked machine's mount, which can save nothing
+
  private:
+  struct Unsaved : kj::Refcounted {
+    explicit Unsaved(UnsavedFile taken) : file(kj::mv(taken)) {}
+    UnsavedFile file;
+  };
+
   Task<void> drain(InodeId ino);  // its dirty pages, and the writes that have begun
   Task<void> fence(InodeId ino, bool withJournal);
   UnsavedFile takeUnsaved(File& file, SessionId session);
-  Task<void> recover(kj::Own<File> file, UnsavedFile unsaved);
+  Task<void> recover(kj::Own<File> file, kj::Own<Unsaved> work);
 
   Session& session_;
   KernelCache& kernel_;
@@ -43,6 +50,7 @@ class Recovery {
   RecoveredCopies& copies_;
   kj::TaskSet& tasks_;
   const bool recoversWork_;
+  std::map<InodeId, kj::Own<Unsaved>> recovering_;
 };
 
 }  // namespace dfs

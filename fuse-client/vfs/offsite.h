@@ -32,7 +32,8 @@ class Offsite {
   // What a copy of its files lacks. The directory comes first, with the rule that applies to it.
 
   // REQUIRES for these four: VfsOptions::singleSession, or a receiver could outlive its claim (E4).
-  virtual kj::Promise<Errno> addMirror(MirrorInfo mirror, Caller caller) = 0;
+  using Evicted = std::vector<std::string>;  // sessions, which may have unsaved work in the tree
+  virtual kj::Promise<Outcome<Evicted>> addMirror(MirrorInfo mirror, Caller caller) = 0;
   // Seals its directory and claims it; raises the format if all name servers can read the new one.
   // EXIST: it is in a mirror, or has one below. PERM: it is the cluster's root. OVERFLOW:
   // kMirrorsMax. BUSY: clients did not return their leases.

@@ -241,6 +241,8 @@ struct KernelWaits {
   uint64_t evidenceMs = 10'000;    // for a thread that only needs a processor
 };
 
+class LocalCopies;
+
 struct VfsOptions {
   std::vector<std::string> nameservers;  // "HOST:PORT" or "unix:/path"
   std::string host;                      // for `dfs status`
@@ -267,6 +269,7 @@ struct VfsOptions {
   uint32_t readAheadPieceBytes = kReadBytesMax;  // scales all of M10
   std::string programVersion = {};               // as in NameServer.attach
   bool singleSession = false;  // once that has ended, every call fails with ACCESS
+  LocalCopies* localCopies = nullptr;  // outlives the Vfs
 };
 
 using FileHandle = uint64_t;  // an open file; never 0

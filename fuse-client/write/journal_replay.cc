@@ -37,6 +37,7 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
   bool exposed = oplog_.leftUnprotected(file->ino()) &&
                  ((attr.mode & ~unsaved.owner.mode & 077) != 0 || attr.uid != unsaved.owner.uid ||
                   attr.gid != unsaved.owner.gid || (attr.xattrs && !unsaved.mayHaveAcl));
+  exposed = exposed || oplog_.leftMisplaced(file->ino());
   if (removed || trusted || exposed || last.lockPassed ||
       !unsaved.isUnmodified(file->contents(), attr, last.writer))
     co_return Errno::BUSY;

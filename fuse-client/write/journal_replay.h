@@ -34,7 +34,7 @@ class JournalReplay {
 
   Task<Errno> commit(kj::Own<File> file, UnsavedFile& unsaved);
   // BUSY: others have modified or removed the file, a lock has passed on, or the file is open to
-  // more users than the writer had arranged.
+  // more users than the writer had arranged, or still lies where he had taken it from.
   // REQUIRES: the file is recovering(), which keeps other changes out; `unsaved` outlives the task.
 
  private:

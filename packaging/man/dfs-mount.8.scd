@@ -91,7 +91,11 @@ Open files keep working.
 It does not commit writes to a file that has been modified or removed since. Nor does it commit writes made while holding a lock, on
 any file, that another mount has taken since; shared locks on both sides do not count, nor do SQLite's locks on other databases. In
 these cases it saves its version next to the file as _NAME_.recovered-_TIME_-_INODE_, or in recovered-_UID_ at the root of the mount
-if the directory is gone, and logs both paths. The file's open descriptors report EIO until *fsync*(2).
+if the directory refuses it, or else on this machine's disk (see FILES), and logs both paths. The file's open descriptors report EIO
+until *fsync*(2).
+
+Removals and renames that it had not sent are dropped and logged. New files appear under their final names, or as
+_NAME_.recovered-_TIME_-_INODE_ where that would replace a file.
 
 A program that has lost a lock on a file that it has mapped gets SIGBUS, as for any I/O error in a mapping. This terminates a
 program that uses a database in WAL mode.
@@ -142,8 +146,11 @@ it stops after its last mount.
 /var/lib/dfs-client
 	The cached list of name servers, for mounting while the configured ones are down; see *dfs*(1).
 
+/var/lib/dfs-client/recovered
+	Unsynced writes that the cluster has refused. For a user's own mount, ~/.local/state/dfs/recovered.
+
 /run/dfs/mounts
-	One small file per mount, which records its cluster.
+	One small file per mount, which tells its cluster while the mount does not answer.
 
 # SEE ALSO
 

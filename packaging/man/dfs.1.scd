@@ -1029,6 +1029,7 @@ Keeps _DIR_ a read-only copy of a directory in another cluster, which it pulls o
 	Makes _DIR_ read-only, and a mirror of _SOURCE_ as soon as that is writable or follows a third directory. It takes the settings of
 	*add*; by default a former mirror gets its own back. If _DIR_ has changes that
 	_SOURCE_ lacks, it lists them and exits with 8; *--yes*, here or for *sync*, keeps them in the held snapshot diverged-_TIME_.
+	It warns of each client that it has evicted with unsaved work in _DIR_.
 
 *dfs mirror rm* _DIR_ [*--offline*]
 	Ends the mirror, and removes its snapshots at the source. _DIR_ keeps its last copy and its own snapshots.

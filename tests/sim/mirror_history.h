@@ -96,7 +96,9 @@ struct MirrorHistory : History {
 
   void seal(const std::string& path, bool demoted) {
     MirrorCommand command(*this, 2, path);
-    KJ_REQUIRE(done(60'000, command.copy.add({.everySec = 60, .keep = 3, .demoted = demoted})));
+    kj::Promise<Offsite::Evicted> added =
+        command.copy.add({.everySec = 60, .keep = 3, .demoted = demoted});
+    KJ_REQUIRE(done(60'000, added.ignoreResult()));
     command.exit();
   }
 

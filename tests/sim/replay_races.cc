@@ -4,9 +4,10 @@
 // The oracle is two lists: what client 0 was told, and what the others were told. It demands:
 //   1. Whatever the others have done stands, since all of it is newer.
 //   2. What they have not touched is as client 0 left it, unless an fsync reports a loss.
-//   3. Nothing is lost if they only look.
+//   3. If they only look, nothing is lost but removals and renames of what the name server had.
 //   4. After a crash with a prompt successor nothing is lost, their first look finds all of it, and
 //      client 0 keeps its lock.
+//   5. Once its session has ended, every name that the others were shown stays, unless they remove it.
 // With classes, the root's policy changes and all files are converted while its session has ended.
 // That counts as looking, and what it then writes again must meet the new policy.
 
@@ -168,6 +169,7 @@ class ReplayRaces {
 
   void cutOff(bool bothWays) {
     journal_.note(bothWays ? "cut off" : "replies are cut off");
+    sendsNothing_ = bothWays;
     for (auto& server : cluster_.servers()) {
       cluster_.world.network.cut(server, cluster_.clientName(0));
       if (bothWays) cluster_.world.network.cut(cluster_.clientName(0), server);
@@ -203,11 +205,13 @@ class ReplayRaces {
     if (!made) return false;
     mine_[(*made)->attr.ino] = {place, 0644};
     handles_[(*made)->attr.ino] = (*made)->opened.handle;
+    if (sendsNothing_) unsent_.insert((*made)->attr.ino);
     return true;
   }
 
   bool unlinkMine(InodeId ino, const Place& place) {
     auto err = soon(vfs(0).unlink(place.first, place.second, {}), "unlink " + show(place));
+    takesOldName_ |= !unsent_.contains(ino);
     if (err == Errno::OK) mine_[ino] = {Place()};
     return err == Errno::OK;
   }
@@ -215,6 +219,7 @@ class ReplayRaces {
   bool renameMine(InodeId ino, const Place& from, const Place& to) {
     auto err = soon(vfs(0).rename(from.first, from.second, to.first, to.second, 0, {}),
                     "rename " + show(from) + " " + show(to));
+    takesOldName_ |= !unsent_.contains(ino) || (mineAt(to) && !unsent_.contains(mineAt(to)));
     if (err != Errno::OK) return false;
     if (auto replaced = mineAt(to)) mine_[replaced] = {Place()};
     mine_[ino].place = to;
@@ -265,6 +270,8 @@ class ReplayRaces {
     cutOff(true);
     for (auto directory : directories_) KJ_REQUIRE(get(other().getattr(directory)).ok());
     cluster_.pass(15'000);
+    hasEnded_ = true;
+    list();
     if (admin_) changePolicyAndConvert();
     workOnSameNames(random_.below(4));
   }
@@ -358,6 +365,7 @@ class ReplayRaces {
   void removeTheirs(Vfs& by, InodeId ino, const Place& from, const Place& to) {
     // Or renames it. The replay may change both names first, so the effect is looked up afterwards.
     if (from == to) return;
+    for (const auto& place : {from, to}) shown_.erase(place);
     auto replaced = to.first ? get(by.lookup(to.first, to.second)) : Errno::NO_ENT;
     auto err = get(to.first ? by.rename(from.first, from.second, to.first, to.second, 0, {})
                             : by.unlink(from.first, from.second, {}));
@@ -374,19 +382,30 @@ class ReplayRaces {
 
   std::map<InodeId, Place> list() {
     std::map<InodeId, Place> places;
+    std::map<Place, InodeId> names;
     auto& by = other();
     for (auto directory : directories_) {
       auto handle = *get(by.opendir(directory));
       for (uint64_t cookie = 0;;) {
         auto entries = get(by.readdir(directory, handle, cookie, 1000, false));
         if (entries->empty()) break;
-        for (auto& entry : *entries) places[entry.ino] = {directory, entry.name};
+        for (auto& entry : *entries) {
+          names[{directory, entry.name}] = entry.ino;
+          if (!places.contains(entry.ino) || !isRecovered(entry.name))
+            places[entry.ino] = {directory, entry.name};
+        }
         cookie = entries->back().cookie;
       }
       by.releasedir(handle);
     }
+    for (auto& [place, ino] : shown_) {
+      if (names[place] != ino)
+        journal_.fail("the ended session has taken " + show(place) + " away");
+    }
+    if (hasEnded_) shown_ = kj::mv(names);
     return places;
   }
+  static bool isRecovered(const std::string& name) { return name.find(".recovered-") != name.npos; }
   Place placeOf(InodeId ino) { return list()[ino]; }
 
   std::string textOf(InodeId ino) {
@@ -417,6 +436,17 @@ class ReplayRaces {
     }
   }
 
+  void checkUnsentFiles() {
+    auto places = list();
+    for (auto ino : unsent_) {
+      auto is = places[ino], wanted = mine_.at(ino).place.value();
+      bool isBeside =
+          is.first == wanted.first && is.second.starts_with(wanted.second + ".recovered-");
+      if (is != wanted && !isBeside && !disturbed_.contains(ino))
+        journal_.fail("a new file is " + show(is) + ", not " + show(wanted));
+    }
+  }
+
   void check() {
     cluster_.pass(20'000);
     bool isReported = false;
@@ -424,9 +454,10 @@ class ReplayRaces {
       isReported |= get(vfs(0).fsync(directory, false)) != Errno::OK;
     compare(theirs_, {}, "of the others' work");
     // Of a lock, a restarted name server cannot tell whether it has passed on (S8).
-    bool mayLose = interruption_ != CRASH && (!onlyLook_ || holdsLock_);
+    bool mayLose = interruption_ != CRASH && (!onlyLook_ || holdsLock_ || takesOldName_);
     if (isReported && !mayLose) journal_.fail("client 0 has lost work that nobody overtook");
     if (!isReported && !removedByOthers_) compare(mine_, disturbed_, "of client 0's work");
+    if (onlyLook_ && !holdsLock_) checkUnsentFiles();
     if (admin_) admin_->finalCheck();
     if (cold_) cold_->finalCheck();
     for (auto& end : cluster_.unexpectedEnds) journal_.fail(end);
@@ -449,6 +480,9 @@ class ReplayRaces {
   Expectations mine_, theirs_;
   std::set<InodeId> disturbed_;  // by the others, or by a call without an answer
   std::set<InodeId> written_;    // by client 0, without a sync
+  std::set<InodeId> unsent_;     // created by client 0 after it was cut off
+  std::map<Place, InodeId> shown_;  // to the others, since its session has ended
+  bool sendsNothing_ = false, takesOldName_ = false, hasEnded_ = false;
   bool removedByOthers_ = false;
   uint32_t writes_ = 0;
 };

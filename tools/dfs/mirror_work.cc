@@ -133,7 +133,12 @@ Task<void> MirrorWork::seal(MirrorState state) {
   record.demoted = state == MirrorState::DEMOTED;
   if (record.demoted) usual = formerSettings(snapshots).value_or(usual);
   applySettings(withOptions(usual), record);
-  co_await copy_->add(record);
+  auto evicted = co_await copy_->add(record);
+  for (const auto& session : evicted) {
+    job_.progress().say("warning: evicted the session of " + session +
+                        ", which did not answer. What it had not saved is in no copy; when it "
+                        "returns, its log says where it has kept that");
+  }
 }
 
 Task<void> MirrorWork::changeSettings() {

@@ -35,11 +35,12 @@ Time MirrorCopy::now() {
                      (directory_.env().clock.bootMs() - loadedMs_) * 1'000'000);
 }
 
-Task<void> MirrorCopy::add(MirrorInfo settings) {
+Task<Offsite::Evicted> MirrorCopy::add(MirrorInfo settings) {
   co_await directory_.records();
   settings.directory = directory_.inode()->ino;
   settings.id = directory_.env().random.next();
-  auto err = co_await directory_.vfs().offsite().addMirror(settings, directory_.user());
+  auto evicted = co_await directory_.vfs().offsite().addMirror(settings, directory_.user());
+  auto err = evicted.err();
   auto& label = directory_.label();
   if (err == Errno::PERM)
     failCommand(kExitUsage,
@@ -54,6 +55,7 @@ Task<void> MirrorCopy::add(MirrorInfo settings) {
   }
   check(err);
   co_await load();
+  co_return kj::mv(*evicted);
 }
 
 Task<bool> MirrorCopy::claim(bool force) {

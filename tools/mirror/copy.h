@@ -37,7 +37,7 @@ class MirrorCopy {
   explicit MirrorCopy(MirrorDirectory& directory) : directory_(directory) {}
   KJ_DISALLOW_COPY(MirrorCopy);
 
-  Task<void> add(MirrorInfo settings);  // seals the directory
+  Task<Offsite::Evicted> add(MirrorInfo settings);  // seals the directory
   Task<bool> claim(bool force);         // false: another receiver is at work
   MirrorDirectory& directory() { return directory_; }
   MirrorInfo& record() { return record_; }

@@ -50,7 +50,7 @@ void addPools(Backend& b) {
 
 struct PolicyCalls : World {
   // `a` is a current mount, and `b` one that does not know policies.
-  PolicyCalls() {
+  explicit PolicyCalls(bool reservesQuota = true) {
     kv.beforeWrite = [this](auto table, auto key, auto& next) {
       sessions->beforeWrite(table, key, next);
     };
@@ -64,7 +64,7 @@ struct PolicyCalls : World {
       request.setCallback(kj::heap<Client::Callback>(c->seen));
       request.setNames(schema::Names::DELAYED);
       request.setOwnsDirectories(true);
-      request.setReservesQuota(true);
+      request.setReservesQuota(reservesQuota);
       request.setKnowsPolicies(c == &a);
       c->session = request.send().wait(world.scope).getSession();
     }
@@ -202,13 +202,12 @@ TEST(PolicyService, AChangeWaitsForTheLeasesThatNameTheOldPolicy) {
 }
 
 TEST(PolicyService, OnlyARenameThatWillPassTheBorderDrainsItsTree) {
-  PolicyCalls w;
+  PolicyCalls w(false);
   w.set(made(w, 1, "safe", schema::Kind::DIRECTORY), kThreeReplicas);
   auto lease = w.hold(w.b, w.file).getGrant().getSequence();
-  auto rename = [&w](bool acknowledged) {
+  auto rename = [&w]() {
     auto request = w.a.s().applyRequest();
     toWire(RequestId{w.a.id, ++w.a.sequence}, request.initCommand().initRequest());
-    request.getCommand().initCredentials().setAcknowledged(acknowledged);
     auto r = request.getCommand().getDo().initRename();
     r.setFromParent(1);
     r.setFromName(meta::bytesOf("d"));
@@ -216,9 +215,13 @@ TEST(PolicyService, OnlyARenameThatWillPassTheBorderDrainsItsTree) {
     r.setToName(meta::bytesOf("d"));
     return request.send();
   };
-  EXPECT_EQ(rename(false).wait(w.world.scope).getOutcome().getErr(), Errno::X_DEV);
+  EXPECT_EQ(rename().wait(w.world.scope).getOutcome().getErr(), Errno::X_DEV);
   EXPECT_TRUE(w.b.seen.recalls.empty());
-  auto replay = rename(true);
+  // By this question a client without quotas shows that it repeats evicted work (Q5).
+  auto lastUse = w.a.s().lastUseRequest();
+  lastUse.setIno(w.directory);
+  lastUse.send().wait(w.world.scope);
+  auto replay = rename();
   EXPECT_FALSE(w.done(replay));
   w.release(w.b, w.file, lease);
   EXPECT_EQ(replay.wait(w.world.scope).getOutcome().getErr(), Errno::OK);

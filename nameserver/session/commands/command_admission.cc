@@ -25,6 +25,9 @@ bool mayAddPreimages(Queries& queries, schema::Command::Reader command) {
 
 Task<Errno> CommandAdmission::prepare(CallOrigin caller, schema::Command::Reader command,
                                       PendingCommand& pending) {
+  // D5. Only an older mount replays these.
+  bool takesName = command.getDo().isUnlink() || command.getDo().isRename();
+  if (takesName && command.getCredentials().getAcknowledged()) co_return Errno::CHANGED;
   if (command.getDo().isClone()) {
     auto refusal = co_await restoredBlocks_.checkClone(command);
     if (refusal != Errno::OK) co_return refusal;
@@ -76,8 +79,7 @@ Task<Errno> CommandAdmission::acquireAtBorders(CallOrigin caller, schema::Comman
     if (hasQuotas) refusal = co_await awaitQuotas(caller.session, command);
     if (refusal != Errno::OK) co_return refusal;
     co_await acquireNeeds(caller.session, command, pending);
-    bool isAcknowledged = command.getCredentials().getAcknowledged() ||
-                          sessions_.recoversUnreserved(sessions_.current(caller));
+    bool isAcknowledged = sessions_.recoversUnreserved(sessions_.current(caller));
     auto moved = movedAcrossPolicies(queries_, command, isAcknowledged);
     if (hasQuotas) std::ranges::copy(quotas_.crossing(command), std::back_inserter(moved));
     std::erase_if(moved, [&pending](InodeId ino) { return pending.closures.contains(ino); });

@@ -237,7 +237,10 @@ void Confinement::rewrite(schema::Credentials::Builder credentials) const {
 void Confinement::rewrite(schema::Command::Builder command) {
   rewrite(command.getCredentials());
   auto what = command.getDo();
-  if (!what.isCreate() && !what.isLink()) command.getCredentials().setAcknowledged(false);
+  // A removal or rename with that mark is refused (D5).
+  bool takesName = what.isUnlink() || what.isRename();
+  if (!what.isCreate() && !what.isLink() && !takesName)
+    command.getCredentials().setAcknowledged(false);
   if (what.isAccessed()) {
     for (auto access : what.getAccessed()) {
       if (read(InodeId(access.getIno())) != Errno::OK) access.setIno(0);

@@ -86,6 +86,12 @@ std::vector<InodeId> LeaseBarrier::heldIn(InodeId top) {
   return held;
 }
 
+std::set<SessionId> LeaseBarrier::holdersIn(InodeId top) {
+  std::set<SessionId> holders;
+  for (auto ino : heldIn(top)) holders.insert(leases_.holder(ino));
+  return holders;
+}
+
 kj::Promise<void> LeaseBarrier::recallDirectories(InodeId top, SessionId except) {
   if (leases_.heldCount(except) == leases_.size()) return kj::READY_NOW;
   // Whichever is smaller, so that `chmod -R` does not go through all leases for each directory.

@@ -50,6 +50,8 @@ class LeaseBarrier {
   // The command is applied while nobody holds a lease in the tree; returns its outcome's count.
   // BUSY: the tree did not drain. It goes on if the promise is dropped.
 
+  std::set<SessionId> holdersIn(InodeId top);
+
   // --- for those who grant leases
   bool blocks(InodeId ino);
   kj::Promise<void> changed() { return changed_.next(); }

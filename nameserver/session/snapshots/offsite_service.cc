@@ -2,6 +2,7 @@
 
 #include "common/base/limits.h"
 #include "common/text/time_text.h"
+#include "nameserver/meta/applied_requests.h"
 #include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/past.h"
 #include "nameserver/meta/snapshot_holds.h"
@@ -84,7 +85,18 @@ Task<Errno> OffsiteService::serve(TreeClient client, Rpc::ChangeOffsiteParams::R
   if (!wanted.isAddMirror()) co_return co_await requests_.propose(kj::mv(command));
   InodeId directory(wanted.getAddMirror().getDirectory());
   if (directory == kRootInode) co_return Errno::PERM;
+  std::map<SessionId, std::string> holders;
+  for (auto id : barrier_.holdersIn(directory)) {
+    if (const auto* session = sessions_.find(id))
+      holders[id] = session->host + ": " + session->what;
+  }
   auto sealed = co_await barrier_.proposeDrained(directory, kj::mv(command));
+  // Only an eviction leaves that record.
+  auto store = queries_.store();
+  std::erase_if(holders,
+                [&store](auto& one) { return !meta::appliedRequestsOf(store, one.first); });
+  auto evicted = results.initEvicted(holders.size());
+  for (unsigned i = 0; const auto& one : holders) evicted.set(i++, one.second.c_str());
   co_return sealed.err();
 }
 

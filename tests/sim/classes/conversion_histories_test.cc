@@ -434,7 +434,7 @@ TEST(ConversionHistories, J7AMirrorIsConvertedAndStaysReadOnly) {
   mirror.id = 1;
   mirror.everySec = 60;
   mirror.keep = 1;
-  ASSERT_EQ(c.get(c.vfs(2).offsite().addMirror(mirror, {})), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(2).offsite().addMirror(mirror, {})).err(), Errno::OK);
   EXPECT_EQ(c.convert(file).err(), Errno::OK);
   EXPECT_EQ(c.classesOf(file), "ss");
   auto opened = c.get(c.vfs(1).open(file.attr.ino, O_RDWR, {}));

@@ -219,8 +219,8 @@ TEST(PolicyHistories, J6AnEvictedClientReplaysAcrossANewBorder) {
   c.unisolate(c.clientName(0));
   c.pass(20'000);
   EXPECT_EQ(c.whereIs(c.finish(fresh)), "sss");
-  ASSERT_EQ(c.get(c.vfs(1).lookup(to, "old"))->ino, old);
-  c.expectReportedUntilConverted({old});
+  EXPECT_EQ(c.get(c.vfs(1).lookup(to, "old")).err(), Errno::NO_ENT);  // D5
+  EXPECT_EQ(c.get(c.vfs(1).lookup(from, "old"))->ino, old);
   c.expectHealed();
 }
 

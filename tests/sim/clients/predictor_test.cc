@@ -269,7 +269,7 @@ struct Both {
 
 TEST(Predictor, SaysWhatTheNameServerSays) {
   uint32_t foreseen = 0, moves = 0, inheritances = 0;
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
     Both both(seed);
     both.learn(kRootInode);
     for (int i = 0; i < 500 && !testing::Test::HasFailure(); ++i) both.one();

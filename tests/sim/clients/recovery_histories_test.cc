@@ -273,17 +273,71 @@ TEST(RecoveryHistories, D5ADirectoryWhoseTemporaryNameIsTakenKeepsItsSetGroupId)
   EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
 }
 
-TEST(RecoveryHistories, D5ARenameDoesNotOpenAFileWhoseChmodWasDropped) {
+TEST(RecoveryHistories, D5NewFilesAppearUnderTheirFinalNamesOnly) {
   Returning c;
   c.isolate(c.clientName(0));
-  auto made = *c.get(c.vfs(0).create(c.home, "tmp", 0644, O_RDWR | O_CREAT, {}));
+  auto made = c.written("tmp", "mine");
   c.chmod(0, made.attr.ino, 0640);
-  ASSERT_EQ(c.get(c.vfs(0).rename(c.home, "tmp", c.home, "final", 0, {})), Errno::OK);
+  auto directory = c.get(c.vfs(0).mkdir(c.home, "d.tmp", 0755, {}))->ino;
+  ASSERT_EQ(c.get(c.vfs(0).rename(c.home, "tmp", directory, "final", 0, {})), Errno::OK);
+  ASSERT_EQ(c.get(c.vfs(0).rename(c.home, "d.tmp", c.home, "d", 0, {})), Errno::OK);
+  c.written("scratch", "");
+  ASSERT_EQ(c.get(c.vfs(0).unlink(c.home, "scratch", {})), Errno::OK);
   c.leave();
-  c.written("tmp", "theirs", 1);
+  for (const auto* name : {"tmp", "d.tmp", "scratch"}) c.written(name, "theirs", 1);
   c.comeBack();
-  EXPECT_EQ(c.look("final")->mode, 0600U);
+  auto file = c.get(c.vfs(1).lookup(c.look("d")->ino, "final"));
+  EXPECT_EQ(c.text(file), "mine");
+  EXPECT_EQ(file->mode, 0640U);
+  EXPECT_EQ(c.text("tmp") + c.text("d.tmp") + c.text("scratch"), "theirstheirstheirs");
+  EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
+}
+
+TEST(RecoveryHistories, D5AnUnsentRemovalSparesAFileThatOthersHaveOnlyOpened) {
+  Returning c;
+  auto log = c.saved("log", "old");
+  c.isolate(c.clientName(0));
+  ASSERT_EQ(c.get(c.vfs(0).unlink(c.home, "log", {})), Errno::OK);
+  c.leave();
+  auto theirs = c.other(log.attr.ino);
+  c.comeBack();
+  ASSERT_EQ(c.write(1, theirs, "new"), Errno::OK);
+  EXPECT_EQ(c.text("log"), "new");
   EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::IO);
+}
+
+TEST(RecoveryHistories, D5ASaveWithABackupLeavesTheOldFileAndAPrivateCopy) {
+  Returning c;
+  c.written("paper", "old");
+  c.pass(6'000);
+  c.world.network.cut(c.clientName(0), "names");
+  ASSERT_EQ(c.get(c.vfs(0).rename(c.home, "paper", c.home, "paper~", 0, {})), Errno::OK);
+  c.chmod(0, c.written("paper", "new").attr.ino, 0664);
+  ASSERT_EQ(c.get(c.vfs(0).unlink(c.home, "paper~", {})), Errno::OK);
+  c.leave();
+  c.comeBack();
+  EXPECT_EQ(c.text("paper") + c.text(c.copyOf("paper")) + c.text("paper~"), "oldnewabsent");
+  EXPECT_EQ(c.copyOf("paper")->mode, 0600U);
+  // The program takes that name for its own file's.
+  EXPECT_EQ(c.get(c.vfs(0).rename(c.home, "paper", c.home, "first", 0, {})), Errno::IO);
+}
+
+TEST(RecoveryHistories, D5WhatWasMeantForAPrivateDirectoryIsNotShownInTheOldOne) {
+  Returning c;
+  auto closed = c.get(c.vfs(0).mkdir(c.home, "closed", 0700, {}))->ino;
+  auto file = c.written("f", "public");
+  c.chmod(0, file.attr.ino, 0640);
+  c.pass(6'000);
+  c.world.network.cut(c.clientName(0), "names");
+  ASSERT_EQ(c.get(c.vfs(0).rename(c.home, "f", closed, "f", 0, {})), Errno::OK);
+  c.chmod(0, file.attr.ino, 0666);
+  ASSERT_EQ(c.append(file, " secret"), Errno::OK);
+  c.leave();
+  c.comeBack();
+  EXPECT_EQ(c.text("f"), "public");
+  EXPECT_EQ(c.look("f")->mode, 0640U);
+  c.home = closed;
+  EXPECT_EQ(c.text(c.copyOf("f")), "public secret");
 }
 
 TEST(RecoveryHistories, D5AnUnansweredCreationDoesNotUndoARemoval) {
@@ -307,18 +361,15 @@ TEST(RecoveryHistories, D5NoStateBetweenTwoStepsOfAReplayIsShown) {
   c.expectWhileComingBack(directory, "19", Errno::OK);
 }
 
-TEST(RecoveryHistories, D5AListingThatOvertakesTheReplayBringsNoNameBack) {
+TEST(RecoveryHistories, D5AListingThatOvertakesTheReplayHidesNoNewName) {
   Returning c;
-  c.makeLinks(c.home, 20);
-  ASSERT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::OK);
   auto handle = *c.get(c.vfs(0).opendir(c.home));
   c.isolate(c.clientName(0));
   auto listing = c.vfs(0).readdir(c.home, handle, 2, 100, true).eagerlyEvaluate(nullptr);
   c.pass(1);
-  for (int n = 0; n < 20; ++n)
-    ASSERT_EQ(c.get(c.vfs(0).unlink(c.home, std::to_string(n), {})), Errno::OK);
+  c.makeLinks(c.home, 20);
   c.leave();
-  c.expectWhileComingBack(c.home, "19", Errno::NO_ENT);
+  c.expectWhileComingBack(c.home, "19", Errno::OK);
   EXPECT_TRUE(c.get(kj::mv(listing)).ok());
 }
 
@@ -380,7 +431,7 @@ TEST(RecoveryHistories, X2AFileThatWasReplacedIsSparedWithAndWithoutALease) {
   }
 }
 
-TEST(RecoveryHistories, AnUnsentRenameReplacesOnlyWhatNobodyHasChanged) {
+TEST(RecoveryHistories, D5AnUnsentRenameReplacesNothingAndLeavesItsFileBesideTheTarget) {
   for (bool changed : {false, true}) {
     Returning c;
     auto old = c.saved("f", "old");
@@ -391,9 +442,9 @@ TEST(RecoveryHistories, AnUnsentRenameReplacesOnlyWhatNobodyHasChanged) {
     c.leave();
     if (changed) EXPECT_EQ(c.write(1, c.other(old.attr.ino), "theirs"), Errno::OK);
     c.comeBack();
-    EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), changed ? Errno::IO : Errno::OK);
-    EXPECT_EQ(c.text("f"), changed ? "theirs" : "mine");
-    if (changed) EXPECT_EQ(c.text("new"), "mine");
+    EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::IO);
+    EXPECT_EQ(c.text("f"), changed ? "theirs" : "old");
+    EXPECT_EQ(c.text("new") + c.text(c.copyOf("f")), "minemine");
   }
 }
 

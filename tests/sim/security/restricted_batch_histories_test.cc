@@ -131,8 +131,9 @@ TEST(RestrictedBatches, A22AnEvictionRightAfterALongOutageDropsNoChange) {
     c.pass(200);  // the create is sent, and the next two wait for its reply
     ASSERT_TRUE(
         c.get(c.vfs(1).setattr(ino, {.mode = true, .to = {.mode = 0755}}, nullptr, {}), 500).ok());
-    ASSERT_EQ(c.get(c.vfs(1).rename(directory, "queued", directory, "renamed", 0, {}), 500),
-              Errno::OK);
+    ASSERT_TRUE(
+        c.get(c.vfs(1).setattr(ino, {.mtime = true, .to = {.mtime = {7, 0}}}, nullptr, {}), 500)
+            .ok());
     c.pass(70'000);  // longer than a command may be backdated
 
     c.unisolate(c.clientName(1));
@@ -145,7 +146,7 @@ TEST(RestrictedBatches, A22AnEvictionRightAfterALongOutageDropsNoChange) {
 
     EXPECT_EQ(c.get(c.vfs(1).fsync(directory, false)), Errno::OK);
     EXPECT_EQ(c.get(c.vfs(0).getattr(ino))->mode & 07777, 0755U);
-    EXPECT_EQ(c.get(c.vfs(0).lookup(directory, "renamed")).err(), Errno::OK);
+    EXPECT_EQ(c.get(c.vfs(0).getattr(ino))->mtime.sec, 7);
   }
 }
 

@@ -7,8 +7,10 @@
 //   1. Each answer and each lookup is the model's, and no prediction is contradicted.
 //   2. After a fault no fsync fails, and the tree is the model's, with the inode numbers that the
 //      mounts have shown. The call that the fault interrupted may have happened or not.
+// Where the session will end, the queue removes and renames only what it has created (D5).
 // Client 1 only looks while client 0 is away. SquashedSeeds.Replays* has it change the same names.
 
+#include "common/posix/command_traits.h"
 #include "common/posix/inode_rules.h"
 #include "common/posix/restricted_commands.h"
 #include "fuse-client/vfs/quotas.h"
@@ -147,10 +149,17 @@ class SquashedMountRun {
         perform(client, *message);
       if (random_.chance(10)) c_.pass(random_.below(70));
     }
-    cutOff(random_.chance(50));
-    auto interrupted = workWhileCutOff("/" + name);
+    auto fault = static_cast<Fault>(random_.below(kFaultNames.size()));
+    bool endsSession = fault == EVICTION || fault == LATE_SUCCESSOR, bothWays = random_.chance(50);
+    if (endsSession) c_.pass(200);
+    cutOff(bothWays);
+    auto atCut = listTree(model_.queries());
+    auto interrupted = workWhileCutOff("/" + name, [&](InodeId ino) {
+      auto isIt = [ino](auto& one) { return one.second.attr.ino == ino; };
+      return endsSession && (!bothWays || std::ranges::any_of(atCut, isIt));
+    });
     expectNoContradiction(c_, journal_);  // a crash resets the count
-    inflict(static_cast<Fault>(random_.below(kFaultNames.size())));
+    inflict(fault);
     check(kj::mv(interrupted));
   }
 
@@ -334,13 +343,23 @@ class SquashedMountRun {
     }
   }
 
-  std::optional<Interrupted> workWhileCutOff(const std::string& below) {
+  bool takesNameOf(schema::Command::Do::Reader what, const std::function<bool(InodeId)>& selects) {
+    if (!what.isUnlink() && !what.isRename()) return false;
+    return std::ranges::any_of(traitsOf(what).entries, [&](auto& entry) {
+      auto found = model_.queries().lookup(entry.directory, entry.name);
+      return found.ok() && selects(found->ino);
+    });
+  }
+
+  std::optional<Interrupted> workWhileCutOff(const std::string& below,
+                                             const std::function<bool(InodeId)>& keepsName) {
     // Until a call has to wait. Most that surely would are left out, so that the queue grows.
     for (int i = 0; i < 30 && !journal_.failed(); ++i) {
       auto message = choose(kSquashed, below, kCutOffPatienceMs);
       if (!message) continue;
       auto command = commandOf(*message);
       if (!restrictedMayQueue(command.getDo()) && random_.chance(90)) continue;
+      if (takesNameOf(command.getDo(), keepsName)) continue;
       auto before = listTree(model_.queries());
       if (model_.apply(command, true) != Errno::OK) continue;
       if (!call(kSquashed, command, Errno::OK, kCutOffPatienceMs))

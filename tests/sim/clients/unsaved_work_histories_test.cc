@@ -1,0 +1,110 @@
+// What becomes of unsaved work that the cluster refuses (S8), and of an older mount's replay (D5).
+
+#include "fuse-client/vfs/local_copies.h"
+#include "fuse-client/vfs/offsite.h"
+#include "tests/sim/restricted_history.h"
+
+namespace dfs {
+namespace {
+
+struct CopiesOnSimDisk final : LocalCopies {
+  explicit CopiesOnSimDisk(SimMachine& of) : machine(of), process(of.process("/recovered")) {}
+  ~CopiesOnSimDisk() noexcept(false) override = default;
+  KJ_DISALLOW_COPY(CopiesOnSimDisk);
+
+  kj::Promise<Outcome<Made>> create(std::string name, uint32_t /*uid*/) override {
+    paths.push_back("/recovered/" + name);
+    return process->env.disk.open(name.c_str(), OpenMode::CREATE_NEW)
+        .then([path = paths.back()](Outcome<kj::Own<DiskFile>>&& file) {
+          return Outcome<Made>(Made{kj::mv(*file), path});
+        });
+  }
+  std::vector<std::string> texts() {
+    std::vector<std::string> all;
+    all.reserve(paths.size());
+    for (auto& path : paths) all.push_back(textOf(machine.disk.contents(path)));
+    return all;
+  }
+
+  SimMachine& machine;
+  kj::Own<SimProcess> process;
+  std::vector<std::string> paths;
+};
+
+struct WithLocalCopies : Restricted {
+  // Client 1 is restricted to /in, and has an unsynced append to the file f there.
+  WithLocalCopies() {
+    configureClient = [this](uint32_t i, VfsOptions& to) {
+      if (i == 1) to.localCopies = &local;
+    };
+    auto file = put(in, "f", "old", 0666);
+    restrict({.path = "/in"});
+    pass(3'000);
+    EXPECT_TRUE(get(vfs(1).lookup(in, "f")).ok());
+    auto text = kj::heapArray<kj::byte>(asBytes(std::string(" new")));
+    EXPECT_TRUE(get(vfs(1).write(handle(1, file, O_RDWR), 3, kj::mv(text), {}, nullptr)).ok());
+  }
+  ~WithLocalCopies() noexcept(false) { killClient(1); }
+  KJ_DISALLOW_COPY(WithLocalCopies);
+
+  CopiesOnSimDisk local{machineOf(clientName(1))};
+};
+
+TEST(UnsavedWork, S8WritesThatADemotedTreeRefusesAreKeptOnTheClientsDisk) {
+  WithLocalCopies c;
+  c.isolate(c.clientName(1));
+  MirrorInfo mirror;
+  mirror.directory = c.in;
+  mirror.id = 1;
+  mirror.everySec = 60;
+  mirror.keep = 1;
+  mirror.demoted = true;
+  auto evicted = c.get(c.vfs(0).offsite().addMirror(mirror, {}));
+  ASSERT_EQ(evicted.err(), Errno::OK);
+  EXPECT_EQ(*evicted, std::vector{c.clientName(1) + ": /mnt"});
+  c.unisolate(c.clientName(1));
+  c.pass(20'000);
+  EXPECT_EQ(c.local.texts(), std::vector<std::string>{"old new"});
+}
+
+TEST(UnsavedWork, S8ARevokedMachineKeepsItsWritesWhenItUnmounts) {
+  WithLocalCopies c;
+  ASSERT_EQ(c.revoke(c.clientName(1)).getErr(), Errno::OK);
+  c.pass(20'000);
+  EXPECT_ANY_THROW(c.done(60'000, c.vfs(1).detach()));
+  EXPECT_EQ(c.local.texts(), std::vector{std::string(3, '\0') + " new"});
+}
+
+Errno takeName(Restricted& c, bool renames, bool isReplayed) {
+  auto older = c.raw(1);
+  auto request = older->applying([&](What what) {
+    if (!renames) {
+      what.initUnlink().setParent(c.in.value);
+      return what.getUnlink().setName(asBytes("f"));
+    }
+    auto rename = what.initRename();
+    rename.setFromParent(c.in.value);
+    rename.setFromName(asBytes("f"));
+    rename.setToParent(c.in.value);
+    rename.setToName(asBytes("g"));
+  });
+  request.getCommand().getCredentials().setAcknowledged(isReplayed);
+  auto answer = older->ask(request);
+  return answer.getErr() != Errno::OK ? answer.getErr() : answer.getOutcome().getErr();
+}
+
+TEST(UnsavedWork, D5TheNameServerRefusesAnOlderMountsReplayOfARemovalOrRename) {
+  for (bool isRestricted : {false, true}) {
+    for (bool renames : {false, true}) {
+      Restricted c;
+      c.put(c.in, "f", "text", 0666);
+      if (isRestricted) c.restrict({.path = "/in"});
+      EXPECT_EQ(takeName(c, renames, true), Errno::CHANGED);
+      EXPECT_EQ(c.contents(0, c.in, "f"), "text");
+      EXPECT_EQ(takeName(c, renames, false), Errno::OK);
+    }
+  }
+}
+
+}  // namespace
+}  // namespace dfs
