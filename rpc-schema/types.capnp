@@ -98,6 +98,15 @@ struct Credentials {
   process @4 :UInt32;        # tells the programs of one client apart, for the trash; grants nothing. 0: unknown
   acknowledged @5 :Bool;     # the command saves work that a program was told is done, so no quota refuses it (Q5)
   onBehalfOf @6 :UInt32;     # the user for whom a gateway acts as uid 0, for the audit log; grants nothing. 0: nobody
+  scope @7 :CapabilityScope; # if set, it replaces `capabilities`, also for uid 0. Commands ignore it below format 17
+}
+
+struct CapabilityScope {
+  # The capabilities that a mount has found its caller to have, and over which files they count (A24).
+  effective @0 :UInt64;
+  isConfined @1 :Bool;       # they are those of a user namespace, and count only where it maps owner and group
+  uids @2 :List(UInt32);     # that it maps: first, count, first, count ...
+  gids @3 :List(UInt32);
 }
 
 struct DataVersion {

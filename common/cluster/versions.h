@@ -58,6 +58,7 @@ enum class Feature : uint8_t {
   STORAGE_CLASSES,  // and policies
   COLD_DATA,
   OUTAGE_RECORDS,
+  SCOPED_CAPABILITIES,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -101,6 +102,7 @@ constexpr uint32_t firstFormatWith(Feature feature) {
     case Feature::COLD_DATA:
       return 16;
     case Feature::OUTAGE_RECORDS:
+    case Feature::SCOPED_CAPABILITIES:
       return 17;
   }
   return UINT32_MAX;

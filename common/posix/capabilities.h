@@ -1,8 +1,13 @@
 #pragma once
-// What a caller may do besides what his ids allow: capabilities(7), by Linux's own numbers. The kernel has looked at them, and at the
-// user namespace in which they count, before it asks a FUSE file system; the name server must not refuse what it has let through.
+// What a caller may do besides what his ids allow: capabilities(7), by Linux's own numbers, and the files over which they count (A24).
+//
+// Thread: any; values and pure functions.
+
+#include <rpc-schema/types.capnp.h>
 
 #include <cstdint>
+#include <optional>
+#include <vector>
 
 namespace dfs {
 
@@ -17,9 +22,26 @@ enum class Capability : uint8_t {
   SETFCAP = 31,
 };
 
-inline bool holds(uint32_t uid, uint64_t capabilities, Capability wanted) {
-  // Root is never asked for his: what he lacks the kernel has refused.
-  return uid == 0 || (capabilities >> static_cast<uint8_t>(wanted) & 1) != 0;
+constexpr uint64_t bitOf(Capability capability) {
+  return uint64_t{1} << static_cast<uint8_t>(capability);
 }
+
+struct CapabilityScope {
+  // As in the schema.
+  uint64_t effective = 0;
+  bool isConfined = false;
+  std::vector<uint32_t> uids = {}, gids = {};
+};
+void toWire(const CapabilityScope& scope, schema::CapabilityScope::Builder to);
+CapabilityScope fromWire(schema::CapabilityScope::Reader from);
+
+struct OwnerIds {
+  uint32_t uid;
+  std::optional<uint32_t> gid;  // none: the rule asks for the owner alone
+};
+
+bool holds(uint32_t uid, uint64_t capabilities, const std::optional<CapabilityScope>& scope,
+           Capability wanted, const OwnerIds* over = nullptr);
+// Over that file, or else over all. Without a scope, uid 0 has every capability and `capabilities` count everywhere.
 
 }  // namespace dfs

@@ -12,8 +12,32 @@ bool Rights::in(uint32_t group) const {
   return false;
 }
 
+bool Rights::owns(const InodeState& inode) const {
+  OwnerIds owner{inode.uid, std::nullopt};
+  return uid == inode.uid || holds(uid, capabilities, scope, Capability::FOWNER, &owner);
+}
+
+bool Rights::mayRemove(const InodeState& directory, const InodeState& victim) const {
+  return (directory.mode & kSticky) == 0 || uid == directory.uid || uid == victim.uid ||
+         has(Capability::FOWNER, victim);
+}
+
+bool Rights::mayKeepSetGid(const InodeState& inode) const {
+  return in(inode.gid) || has(Capability::FSETID, inode);
+}
+
 Rights rightsOf(schema::Credentials::Reader credentials) {
-  return {credentials.getUid(), credentials.getGid(), credentials.getGroups(), credentials.getCapabilities()};
+  Rights rights{credentials.getUid(), credentials.getGid(), credentials.getGroups(),
+                credentials.getCapabilities()};
+  if (credentials.hasScope()) rights.scope = fromWire(credentials.getScope());
+  return rights;
+}
+
+Rights rightsOfOpener(schema::Credentials::Reader credentials) {
+  // Such a mount has taken FSETID from every caller in another user namespace.
+  auto rights = rightsOf(credentials);
+  if (!rights.scope && !rights.has(Capability::FSETID)) rights.capabilities = 0;
+  return rights;
 }
 
 void stampChange(InodeState& inode, const Time& now) {
@@ -38,20 +62,19 @@ void inherit(const Rights& maker, const InodeState& parent, bool isDirectory, In
   made.gid = parent.gid;
   if (isDirectory) {
     made.mode |= kSetGid;
-  } else if ((made.mode & kGroupExec) != 0 && !maker.has(Capability::FSETID) && !maker.in(parent.gid)) {
+  } else if ((made.mode & kGroupExec) != 0 && !maker.mayKeepSetGid(parent)) {
     made.mode &= ~kSetGid;
   }
 }
 
 void setModeAndOwner(const Rights& by, schema::Setattr::Reader how, bool isDirectory, InodeState& inode) {
   auto set = how.getSet();
-  auto mayKeepGroup = [&]() { return by.has(Capability::FSETID) || by.in(inode.gid); };
-  bool keepsGroup = mayKeepGroup();
+  bool keepsGroup = by.mayKeepSetGid(inode);
   if (set.getUid()) inode.uid = how.getUid();
   if (set.getGid()) inode.gid = how.getGid();
   if (set.getMode()) {
     inode.mode = how.getMode() & kModeBits;
-    if (!mayKeepGroup()) inode.mode &= ~kSetGid;
+    if (!by.mayKeepSetGid(inode)) inode.mode &= ~kSetGid;
   }
   bool given = set.getUid() || set.getGid();
   if (!isDirectory && (given || how.getKillSetId())) clearSetId(inode, keepsGroup);
@@ -59,7 +82,7 @@ void setModeAndOwner(const Rights& by, schema::Setattr::Reader how, bool isDirec
 
 void setModeByAcl(const Rights& by, const Acl& acl, InodeState& inode) {
   inode.mode = acl.toMode(inode.mode);
-  if (!by.has(Capability::FSETID) && !by.in(inode.gid)) inode.mode &= ~kSetGid;
+  if (!by.mayKeepSetGid(inode)) inode.mode &= ~kSetGid;
 }
 
 void setTimes(schema::Setattr::Reader how, const Time& now, InodeState& inode) {

@@ -19,18 +19,6 @@ inline constexpr uint32_t kSticky = 01000;
 inline constexpr uint32_t kGroupExec = 00010;
 inline constexpr uint32_t kModeBits = 07777;
 
-struct Rights {
-  // Of who gives a command.
-  uint32_t uid;
-  uint32_t gid;
-  capnp::List<uint32_t>::Reader groups;
-  uint64_t capabilities;
-
-  bool has(Capability wanted) const { return holds(uid, capabilities, wanted); }
-  bool in(uint32_t group) const;
-};
-Rights rightsOf(schema::Credentials::Reader credentials);
-
 struct InodeState {
   uint32_t mode = 0;  // 0..07777
   uint32_t uid = 0;
@@ -38,6 +26,31 @@ struct InodeState {
   Time atime, mtime, ctime;
   bool mtimeSet = false;  // by utimes: the next stamped mtime may be earlier (O4)
 };
+
+struct Rights {
+  // Of who gives a command.
+  uint32_t uid;
+  uint32_t gid;
+  capnp::List<uint32_t>::Reader groups;
+  uint64_t capabilities;
+  std::optional<CapabilityScope> scope = {};
+
+  bool has(Capability wanted) const { return holds(uid, capabilities, scope, wanted); }  // over all
+  template <typename File> bool has(Capability wanted, const File& over) const {
+    OwnerIds owner{over.uid, over.gid};
+    return holds(uid, capabilities, scope, wanted, &owner);
+  }
+  template <typename File> bool mayReadAnyway(const File& file) const {
+    return has(Capability::DAC_READ_SEARCH, file) || has(Capability::DAC_OVERRIDE, file);
+  }
+  bool in(uint32_t group) const;
+  bool owns(const InodeState& inode) const;  // or may act as its owner
+  bool mayRemove(const InodeState& directory, const InodeState& victim) const;  // the sticky rule
+  bool mayKeepSetGid(const InodeState& inode) const;
+};
+Rights rightsOf(schema::Credentials::Reader credentials);
+Rights rightsOfOpener(schema::Credentials::Reader credentials);
+// For history, which no kernel guards. An older mount does not say whether capabilities are a container's, so they may not count.
 
 void stampChange(InodeState& inode, const Time& now);  // ctime
 void stampModify(InodeState& inode, const Time& now);  // mtime and ctime

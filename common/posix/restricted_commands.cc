@@ -31,12 +31,14 @@ void mapCredentials(const Restrictions& restrictions, schema::Credentials::Build
     credentials.setGid(restrictions.gid);
     credentials.initGroups(0);
     credentials.setCapabilities(0);
+    credentials.disownScope();
   } else if (restrictions.rootSquash) {
     credentials.setUid(squashed(credentials.getUid()));
     credentials.setGid(squashed(credentials.getGid()));
     auto groups = credentials.getGroups();
     for (unsigned i = 0; i < groups.size(); ++i) groups.set(i, squashed(groups[i]));
     credentials.setCapabilities(0);
+    credentials.disownScope();
   }
 }
 

@@ -54,7 +54,9 @@ Task<Outcome<Attr>> AttributeSetter::maybeBeforeWrite(InodeId ino, SetAttr set, 
   // chown(-1, -1), or what the kernel sends before a write, perhaps of somebody who was handed the open file. He must
   // not be refused; the write takes the bits away itself.
   auto attr = co_await attributes_.get(ino, AttrPurpose::OWN);
-  if (!attr.ok() || (caller.uid != 0 && caller.uid != attr->uid)) co_return kj::mv(attr);
+  if (!attr.ok()) co_return kj::mv(attr);
+  OwnerIds owner{attr->uid, std::nullopt};
+  if (caller.uid != attr->uid && !caller.has(Capability::FOWNER, &owner)) co_return kj::mv(attr);
   auto done = co_await change(ino, set, false, kj::mv(caller));
   co_return kj::mv(done);
 }

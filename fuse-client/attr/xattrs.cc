@@ -163,7 +163,7 @@ kj::Promise<Outcome<std::vector<std::string>>> Xattrs::list(InodeId ino, const C
   KJ_IF_MAYBE(attr, cache_.attributes(ino)) {
     if (!attr->getXattrs()) return Result(std::vector<std::string>());
   }
-  bool trusted = caller.uid == 0;
+  bool trusted = caller.seesTrustedXattrs();
   const auto* cached = cache_.xattrs(ino);
   if (cached != nullptr && cached->names()) return Result(visibleXattrs(*cached->names(), trusted));
   return fetchList(ino, trusted);

@@ -398,7 +398,7 @@ kj::Promise<Outcome<Vfs::Opened>> Client::openPermitted(InodeId ino, int flags, 
       direct = direct || (pastTree_.timeoutMs(ino) == 0 && kernel->mapsDirectFiles());
     }
     Opened opened{ino.value, pastTree_.isInSnapshot(ino), direct};
-    bool mayOpenAll = caller.uid == 0 && !session_.restrictions().any();
+    bool mayOpenAll = caller.isFullRoot() && !session_.restrictions().any();
     // The kernel's pages must not outlive their snapshot.
     if (mayOpenAll && (!opened.keepCache || pastTree_.isCached(ino)))
       return Outcome<Opened>(opened);

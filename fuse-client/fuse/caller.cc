@@ -1,10 +1,12 @@
 #include "fuse-client/fuse/caller.h"
 
 #include <errno.h>
+#include <linux/capability.h>
 #include <signal.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
@@ -35,12 +37,6 @@ bool readStatus(int32_t tid, std::string& text) {
 const char* field(const std::string& text, const char* name) {
   auto at = text.find(std::string("\n") + name + ":");
   return at == std::string::npos ? nullptr : text.c_str() + at + 2 + strlen(name);
-}
-
-std::string userNamespace(const std::string& process) {
-  char name[64];
-  auto n = readlink(("/proc/" + process + "/ns/user").c_str(), name, sizeof name);
-  return std::string(name, n < 0 ? 0 : static_cast<size_t>(n));
 }
 
 bool killPending(const std::string& text) {
@@ -113,13 +109,18 @@ CallerRights ProcCallerStatus::rights(int32_t tid) {
   CallerRights rights;
   if (tid == 0) return rights;
   auto text = statusFiles_.read(tid);
-  auto capabilities = field(text, "CapEff");
-  if (capabilities != nullptr) rights.capabilities = strtoull(capabilities, nullptr, 16);
-  // What the others allow the kernel has looked at, with the namespace in which they count. Whether set-id bits stay it leaves to us.
-  constexpr uint64_t kFsetid = uint64_t(1) << static_cast<uint8_t>(Capability::FSETID);
-  bool foreign = (rights.capabilities & kFsetid) != 0 &&
-                 userNamespace(std::to_string(tid)) != userNamespace("self");
-  if (foreign) rights.capabilities &= ~kFsetid;
+  const auto* capabilities = field(text, "CapEff");
+  const auto* uids = field(text, "Uid");
+  if (capabilities == nullptr || uids == nullptr) return rights;
+  uint32_t uid = 0;
+  std::istringstream(std::string(uids, strcspn(uids, "\n"))) >> uid >> uid >> uid >> uid;  // fsuid
+  rights.uid = uid;
+  rights.capabilities = strtoull(capabilities, nullptr, 16);
+  if (rights.capabilities != 0 || uid == 0) {
+    rights.scope = namespaces_.scopeOf(tid, rights.capabilities);
+    // For a name server that ignores the scope: whether set-id bits stay, the kernel leaves to us.
+    if (rights.scope->isConfined) rights.capabilities &= ~bitOf(Capability::FSETID);
+  }
   auto groups = field(text, "Groups");
   if (groups == nullptr) return rights;
   std::string line(groups, strcspn(groups, "\n"));

@@ -5,6 +5,7 @@
 
 #include "fuse-client/fuse/status_files.h"
 #include "fuse-client/fuse/system_call.h"
+#include "fuse-client/fuse/user_namespaces.h"
 #include "fuse-client/vfs/vfs.h"
 
 #include <cstdint>
@@ -57,6 +58,7 @@ class ProcCallerStatus final : public CallerStatus {
  private:
   std::unordered_map<int32_t, uint32_t> processes_;  // by thread; verified at each use
   StatusFiles statusFiles_;
+  UserNamespaces namespaces_;
 };
 
 }  // namespace dfs

@@ -341,19 +341,9 @@ Caller FuseOps::callerOf(const Request& r, bool withRights) {
   caller.tid = context.pid;
   caller.umask = context.umask;
   if (withRights) caller.process = callers_.process(context.pid);
-  // Root needs none: nothing is decided by its groups but set-gid bits that it may keep.
-  if (withRights && context.uid != 0) {
-    auto rights = callers_.rights(context.pid);
-    caller.groups = kj::mv(rights.groups);
-    caller.capabilities = rights.capabilities;
-  }
+  if (withRights && (context.uid != 0 || !callers_.hasAllCapabilities(context.pid)))
+    callers_.rights(context.pid).giveTo(caller);
   return caller;
-}
-
-kj::Maybe<Caller> FuseOps::unprivilegedOf(const Request& r) {
-  auto caller = callerOf(r, false);
-  if (caller.uid == 0) return nullptr;
-  return kj::mv(caller);
 }
 
 void FuseOps::save(schema::FuseState::Builder to) const {

@@ -77,7 +77,7 @@ Task<void> FuseOps::read(Request& r, FileHandle handle, uint64_t offset, uint32_
 Task<void> FuseOps::write(Request& r, FileHandle handle, uint64_t offset, kj::Array<kj::byte> data,
                           WriteHow how) {
   kj::Maybe<Caller> unprivileged;
-  if (!how.fromWriteback) unprivileged = unprivilegedOf(r);
+  if (!how.fromWriteback) unprivileged = callerOf(r, false);
   how.tid = r.context().pid;
   auto written = co_await vfs_.write(handle, offset, kj::mv(data), how, kj::mv(unprivileged));
   if (!written.ok()) {

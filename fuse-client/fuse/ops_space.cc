@@ -30,7 +30,7 @@ Task<void> FuseOps::fallocate(Request& r, FileHandle handle, int mode, uint64_t 
     r.error(Errno::NOT_SUP);
     co_return;
   }
-  auto err = co_await vfs_.fallocate(handle, change, offset, bytes, keepSize, unprivilegedOf(r));
+  auto err = co_await vfs_.fallocate(handle, change, offset, bytes, keepSize, callerOf(r, false));
   r.error(err);
 }
 
@@ -59,7 +59,7 @@ Task<void> FuseOps::copyRange(Request& r, FileHandle from, uint64_t fromOffset, 
   }
   // The answer has 32 bits.
   bytes = kj::min(bytes, uint64_t(UINT32_MAX) & ~uint64_t(kUnitBytes - 1));
-  auto copied = co_await vfs_.copyRange(from, fromOffset, to, toOffset, bytes, unprivilegedOf(r));
+  auto copied = co_await vfs_.copyRange(from, fromOffset, to, toOffset, bytes, callerOf(r, false));
   if (!copied.ok()) {
     r.error(copied.err());
     co_return;

@@ -103,7 +103,7 @@ Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t r
 }
 
 Task<void> FuseOps::listxattr(Request& r, InodeId ino, size_t room) {
-  auto names = co_await vfs_.listxattr(ino, callerOf(r, false));
+  auto names = co_await vfs_.listxattr(ino, callerOf(r, r.context().uid == 0));
   if (!names.ok()) {
     r.error(names.err());
     co_return;

@@ -45,7 +45,7 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> InodeRouter::getxattr(InodeId ino, std
 kj::Promise<Outcome<std::vector<std::string>>> InodeRouter::listxattr(InodeId ino,
                                                                       const Caller& caller) {
   ino = snaps_.resolve(ino);
-  if (PastTree::has(ino)) return soft_(tree_.listxattr(ino, caller.uid == 0));
+  if (PastTree::has(ino)) return soft_(tree_.listxattr(ino, caller.seesTrustedXattrs()));
   return soft_(xattrs_.list(ino, caller));
 }
 

@@ -143,7 +143,11 @@ Task<PastTree::Answer> PastTree::send(Place place, Wanted wanted) {
         request.setRoot(place.root.value);
         request.setSnapshot(place.snapshot);
         if (place.snapshot == kByLabel) request.setSnapshotName(dataOf(place.label));
-        if (wanted.opener != nullptr) toWire(*wanted.opener, request.initOpener());
+        if (wanted.opener == nullptr) return request;
+        toWire(*wanted.opener, request.initOpener());
+        // An older name server would let a container's capabilities count everywhere.
+        if (wanted.opener->scope.value_or(CapabilityScope()).isConfined)
+          request.getOpener().setCapabilities(0);
         return request;
       });
 }
@@ -209,7 +213,7 @@ Task<Errno> PastTree::mayOpen(InodeId ino, Caller caller) {
 }
 
 Task<Errno> PastTree::mayAccess(InodeId directory, Access access, Caller caller) {
-  if (caller.uid == 0 || !isGuarded(directory)) co_return Errno::OK;
+  if (caller.isFullRoot() || !isGuarded(directory)) co_return Errno::OK;
   auto place = placeIn(directory, nodes_.at(directory), access == Access::LIST ? "." : "");
   Wanted wanted{0, 0, false, &caller};
   auto answer = co_await ask(kj::mv(place), wanted);

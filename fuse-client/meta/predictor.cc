@@ -55,15 +55,15 @@ bool isTarget(capnp::Data::Reader target) {
          std::find(target.begin(), target.end(), 0) == target.end();
 }
 
-bool owns(const Rights& by, const InodeState& inode) {
-  return by.uid == inode.uid || by.has(Capability::FOWNER);
+bool isUnsureOfSetGid(const Rights& by, uint32_t mode) {
+  return by.scope && (mode & kSetGid) != 0;  // the name server may ignore the scope
 }
 
 bool mayChown(const Rights& by, const InodeState& inode, schema::Setattr::Reader r) {
   auto set = r.getSet();
   if (!set.getUid() && !set.getGid()) return true;
   if ((set.getUid() && r.getUid() == UINT32_MAX) || (set.getGid() && r.getGid() == UINT32_MAX)) return false;
-  if (by.has(Capability::CHOWN)) return true;
+  if (by.has(Capability::CHOWN, inode)) return true;
   bool sameOwner = !set.getUid() || r.getUid() == inode.uid;
   bool ownGroup = !set.getGid() || r.getGid() == inode.gid || by.in(r.getGid());
   return by.uid == inode.uid && sameOwner && ownGroup;
@@ -133,7 +133,7 @@ kj::Maybe<Predictor::Around> Predictor::writable(const Rights& by, InodeId direc
     bool modeDecides =
         !attr->getXattrs() || by.uid == state.uid;  // an access ACL is not known here
     bool may =
-        by.has(Capability::DAC_OVERRIDE) ||
+        by.has(Capability::DAC_OVERRIDE, state) ||
         (modeDecides && permits(
                             {state.mode, state.uid, state.gid}, Acl(), by.uid,
                             [&by](uint32_t group) { return by.in(group); }, kMayWriteAndSearch));
@@ -151,8 +151,7 @@ kj::Maybe<schema::Attr::Reader> Predictor::removable(const Rights& by, const Aro
   KJ_IF_MAYBE(attr, cache_.attributes(ino)) {
     auto kind = attr->getKind();
     bool mayBeHeld = kind == schema::Kind::FILE || kind == schema::Kind::DIRECTORY;
-    bool sticky = (around.state.mode & kSticky) != 0 && !by.has(Capability::FOWNER) && by.uid != around.state.uid &&
-                  by.uid != attr->getUid();
+    bool sticky = !by.mayRemove(around.state, stateOf(*attr));
     if (sticky || attr->getNlink() == 0 || (mayBeHeld && !holds_(ino))) return nullptr;
     return *attr;
   }
@@ -168,6 +167,7 @@ kj::Maybe<Prediction> Predictor::create(const Rights& by, schema::Create::Reader
   if (!next.ino || !known || r.getUnnamed() || !isPlain(r.getName()) || (link && !isTarget(r.getTarget()))) {
     return nullptr;
   }
+  if (isUnsureOfSetGid(by, r.getMode())) return nullptr;
   KJ_IF_MAYBE(around, writable(by, InodeId(r.getParent()), now)) {
     bool absent = cache_.lookup(around->ino, textOf(r.getName())).orDefault(kRootInode) == InodeId();
     if (!absent || around->links > kSubdirectoriesMax) return nullptr;
@@ -281,7 +281,8 @@ kj::Maybe<Prediction> Predictor::setattr(const Rights& by, schema::Setattr::Read
     bool times = fromWire(r.getAtime()).nsec < 1'000'000'000 && fromWire(r.getMtime()).nsec < 1'000'000'000;
     // Of a file the set-id bits go at once and for good: who is about to write to it must not find them after a power cut.
     bool refused = set.getMode() && old->getKind() == schema::Kind::SYMLINK;
-    if (!owns(by, state) || !mayChown(by, state, r) || !times || refused || isSetIdFile(*old))
+    refused = refused || isUnsureOfSetGid(by, r.getMode());
+    if (!by.owns(state) || !mayChown(by, state, r) || !times || refused || isSetIdFile(*old))
       return nullptr;
     setModeAndOwner(by, r, old->getKind() == schema::Kind::DIRECTORY, state);
     setTimes(r, now, state);
@@ -302,7 +303,8 @@ kj::Maybe<Prediction> Predictor::setxattr(const Rights& by, schema::Setxattr::Re
   KJ_IF_MAYBE(old, own(InodeId(r.getIno()))) {
     auto state = stateOf(*old);
     bool refused = old->getKind() == schema::Kind::SYMLINK || (r.getCreate() && r.getReplace());
-    if (!owns(by, state) || refused || old->getXattrs() || isSetIdFile(*old)) return nullptr;
+    refused = refused || isUnsureOfSetGid(by, state.mode);
+    if (!by.owns(state) || refused || old->getXattrs() || isSetIdFile(*old)) return nullptr;
     auto foreseen = newAnswer(InodeId(r.getIno()));
     auto answer = foreseen.message->getRoot<schema::Session::ApplyResults>();
     answer.setAttr(*old);

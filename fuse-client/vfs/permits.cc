@@ -5,8 +5,10 @@
 namespace dfs {
 
 bool permits(const Attr& attr, const Acl& acl, const Caller& caller, uint32_t want) {
-  if (caller.uid == 0) return true;  // a capability may count in his own user namespace only
+  if (caller.isFullRoot()) return true;
   caller.requireRights();
+  OwnerIds owner{attr.uid, attr.gid};
+  if (caller.scope && caller.has(Capability::DAC_OVERRIDE, &owner)) return true;
   auto in = [&caller](uint32_t gid) {
     auto& groups = caller.groups;
     return gid == caller.gid || std::find(groups.begin(), groups.end(), gid) != groups.end();

@@ -92,14 +92,20 @@ struct Caller {
   uint64_t request = 0;       // of an open or create: the kernel's number for it (U6)
   bool lacksRights = false;   // groups and capabilities were not read: Vfs::openNeedsRights()
   uint32_t onBehalfOf = 0;    // as in schema::Credentials
+  std::optional<CapabilityScope> scope = {};  // likewise
 
   void requireRights() const {
     // A missing group can grant access too, where the mode gives that group less than others.
     KJ_REQUIRE(!lacksRights, "the caller's groups and capabilities were not read");
   }
-  bool has(Capability wanted) const {
+  bool has(Capability wanted, const OwnerIds* over = nullptr) const {
     requireRights();
-    return holds(uid, capabilities, wanted);
+    return holds(uid, capabilities, scope, wanted, over);
+  }
+  bool isFullRoot() const { return uid == 0 && !scope; }
+  bool seesTrustedXattrs() const {
+    if (!scope) return uid == 0;
+    return !scope->isConfined && (scope->effective & bitOf(Capability::SYS_ADMIN)) != 0;
   }
 };
 
@@ -210,6 +216,16 @@ enum class InCall { YES, NO, RUNS, UNSEEN };
 struct CallerRights {
   std::vector<uint32_t> groups;  // supplementary ones
   uint64_t capabilities = 0;
+  std::optional<CapabilityScope> scope = {};
+  std::optional<uint32_t> uid = {};  // with which the thread accesses files, if that is known
+
+  void giveTo(Caller& caller) && {
+    caller.groups = kj::mv(groups);
+    // The kernel may act with other credentials than the thread's, as for nfsd and overlayfs.
+    if (uid.value_or(caller.uid) != caller.uid) return;
+    caller.capabilities = capabilities;
+    caller.scope = kj::mv(scope);
+  }
 };
 
 class Callers {

@@ -17,6 +17,7 @@ inline void toWire(const Caller& caller, schema::Credentials::Builder to) {
   to.setUid(caller.uid);
   to.setGid(caller.gid);
   to.setCapabilities(caller.capabilities);
+  if (caller.scope) toWire(*caller.scope, to.initScope());
   to.setProcess(caller.process);
   to.setAcknowledged(caller.acknowledged);
   to.setOnBehalfOf(caller.onBehalfOf);

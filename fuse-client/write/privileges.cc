@@ -40,9 +40,7 @@ Task<Errno> Privileges::dropSetId(LeasedFile& leased, const Requester& requester
   auto caller = KJ_ASSERT_NONNULL(requester.unprivileged);
   KJ_IF_MAYBE(callers, kernel_.callers()) {
     // The set-gid bit stays if the writer is of that group and it may not execute the file.
-    auto rights = callers->rights(caller.tid);
-    caller.groups = kj::mv(rights.groups);
-    caller.capabilities = rights.capabilities;
+    callers->rights(caller.tid).giveTo(caller);
   }
   if (caller.has(Capability::FSETID)) co_return Errno::OK;
   auto applied = co_await sendDropSetId(ino, caller);

@@ -161,6 +161,7 @@ Answer execute(Store& store, schema::Command::Reader command) {
               SessionId(command.getRequest().getClient()),
               credentials.getProcess(),
               credentials.getAcknowledged()};
+    if (c.caller.scope && !store.supports(Feature::SCOPED_CAPABILITIES)) c.caller.scope.reset();
     auto err = dispatchIfUnchanged(c, command, out);
     if (err == Errno::OK) raiseVersionIfChanged(store, command.getDo());
     if (err != Errno::OK) out = Answer();

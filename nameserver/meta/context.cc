@@ -9,16 +9,11 @@
 namespace dfs::meta {
 
 bool Caller::may(const Inode& inode, uint32_t want) const {
-  if (has(Capability::DAC_OVERRIDE)) return true;
-  if ((want & kMayWrite) == 0 && has(Capability::DAC_READ_SEARCH)) return true;
+  if (has(Capability::DAC_OVERRIDE, inode)) return true;
+  if ((want & kMayWrite) == 0 && has(Capability::DAC_READ_SEARCH, inode)) return true;
   return permits(
       {inode.mode, inode.uid, inode.gid}, store.accessAcl(inode.ino), uid,
       [this](uint32_t group) { return in(group); }, want);
-}
-
-bool Caller::mayRemove(const Inode& directory, const Inode& victim) const {
-  if ((directory.mode & kSticky) == 0) return true;
-  return owns(directory) || owns(victim);
 }
 
 Outcome<Inode> searchDirectory(Context& c, InodeId ino) {

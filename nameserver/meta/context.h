@@ -20,12 +20,9 @@ inline constexpr uint32_t kMaySearch = 1;
 struct Caller : Rights {
   Store& store;  // where lists of access rights are
 
-  bool owns(const Inode& inode) const { return has(Capability::FOWNER) || uid == inode.uid; }
   bool may(const Inode& inode, uint32_t want) const;
   // By the inode's list of access rights, if it has one, else by its mode. Root may all (that needs a
   // permission here: execution is the kernel's).
-  bool mayRemove(const Inode& directory, const Inode& victim) const;
-  // The sticky rule alone.
 };
 
 struct Context {

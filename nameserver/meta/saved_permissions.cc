@@ -55,7 +55,8 @@ Permissions Permissions::unknown(Kind kind, uint32_t owner) {
 
 bool Permissions::allow(const Rights& user, uint32_t want) const {
   auto inGroup = [&user](uint32_t group) { return user.in(group); };
-  return user.uid == uid || permits({mode, uid, gid}, acl, user.uid, inGroup, want);
+  if (user.uid == uid || (!isUnknown && user.scope && user.mayReadAnyway(*this))) return true;
+  return permits({mode, uid, gid}, acl, user.uid, inGroup, want);
 }
 
 uint32_t Permissions::ofEverybody() const {

@@ -23,14 +23,15 @@ Errno checkSize(Context& c, const Inode& inode, schema::Setattr::Reader r) {
 Errno checkOwner(Context& c, const Inode& inode, schema::Setattr::Reader r) {
   auto set = r.getSet();
   bool owner = c.caller.uid == inode.uid;
+  bool mayChown = c.caller.has(Capability::CHOWN, inode);
   if (set.getUid()) {
     if (r.getUid() == UINT32_MAX) return Errno::INVAL;
-    if (!c.caller.has(Capability::CHOWN) && !(owner && r.getUid() == inode.uid)) return Errno::PERM;
+    if (!mayChown && !(owner && r.getUid() == inode.uid)) return Errno::PERM;
   }
   if (set.getGid()) {
     if (r.getGid() == UINT32_MAX) return Errno::INVAL;
     bool member = r.getGid() == inode.gid || c.caller.in(r.getGid());
-    if (!c.caller.has(Capability::CHOWN) && !(owner && member)) return Errno::PERM;
+    if (!mayChown && !(owner && member)) return Errno::PERM;
   }
   return Errno::OK;
 }
@@ -60,10 +61,6 @@ bool takesSetIdAway(Context& c, const Inode& inode, schema::Setattr::Reader r) {
   return only && (r.getOpenForWrite() || c.caller.may(inode, kMayWrite));
 }
 
-bool mayKeepGroup(Context& c, const Inode& inode) {
-  return c.caller.has(Capability::FSETID) || c.caller.in(inode.gid);
-}
-
 bool isChownOfNothing(schema::Setattr::Reader r) {
   // chown(-1, -1). A write says openForWrite.
   auto set = r.getSet();
@@ -88,7 +85,7 @@ Errno check(Context& c, const Inode& inode, schema::Setattr::Reader r) {
   if (isChownOfNothing(r) && !c.caller.owns(inode) && !inode.directory()) {
     // Anybody may, where no set-id bit would go.
     auto after = inode;
-    clearSetId(after, mayKeepGroup(c, inode));
+    clearSetId(after, c.caller.mayKeepSetGid(inode));
     if (after.mode != inode.mode) return Errno::PERM;
   }
   return checkTimes(c, inode, r);

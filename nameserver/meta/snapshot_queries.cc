@@ -121,8 +121,14 @@ bool SnapshotQueries::mayOpen(uint64_t id, InodeId directory, Bytes name, const 
   auto file = tree.inode(entry.ino);
   if (!file || hides(directory, name)) return true;
   // The kernel also opens a program to execute it. An old one may have flaws that were fixed since.
-  bool isPrivileged = (file->mode & kSetIdBits) != 0 && file->uid != user.uid;
-  for (auto& xattr : tree.xattrs(file->ino)) isPrivileged |= xattr.name == kCapabilityName;
+  // A container's own ones give no rights outside it.
+  constexpr size_t kNamespacedCapabilityBytes = 24;
+  bool isContainers = user.scope && user.scope->isConfined && user.mayReadAnyway(*file);
+  bool isPrivileged = (file->mode & kSetIdBits) != 0 && file->uid != user.uid && !isContainers;
+  for (auto& xattr : tree.xattrs(file->ino)) {
+    isPrivileged |= xattr.name == kCapabilityName &&
+                    !(isContainers && xattr.value.size() == kNamespacedCapabilityBytes);
+  }
   return !isPrivileged && access.mayRead(id, directory, entry);
 }
 

@@ -32,7 +32,7 @@ Errno mayChange(Context& c, const Inode& inode, XattrSpace space, schema::Setxat
       // Whoever writes to a file takes its capabilities away, by way of the kernel that let him write.
       bool files = bytesOf(kCapabilityName) == r.getName();
       auto wanted = files ? Capability::SETFCAP : Capability::SYS_ADMIN;
-      return c.caller.has(wanted) || (files && r.getRemove()) ? Errno::OK : Errno::PERM;
+      return c.caller.has(wanted, inode) || (files && r.getRemove()) ? Errno::OK : Errno::PERM;
     }
     case XattrSpace::ACCESS_ACL:
       return mayChangeAcl(c, inode, false, r.getRemove());

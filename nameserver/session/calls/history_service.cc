@@ -40,7 +40,7 @@ Errno lookUpInSnapshot(SnapshotQueries snapshots, schema::Session::LookupAtParam
   auto id = params.getSnapshot();
   if (params.hasSnapshotName()) id = snapshots.named(directory, params.getSnapshotName());
   if (params.hasOpener() &&
-      !snapshots.mayOpen(id, directory, params.getName(), rightsOf(params.getOpener()),
+      !snapshots.mayOpen(id, directory, params.getName(), rightsOfOpener(params.getOpener()),
                          InodeId(params.getRoot())))
     return Errno::ACCESS;
   auto found = snapshots.lookup(id, directory, params.getName());
@@ -61,7 +61,7 @@ Outcome<PastInode> lookUpInHistory(PastQueries past,
                                    schema::Session::LookupAtParams::Reader params) {
   InodeId directory(params.getDirectory()), root(params.getRoot());
   if (params.hasOpener() && !past.mayOpen(directory, params.getName(), params.getAt(),
-                                          rightsOf(params.getOpener()), root))
+                                          rightsOfOpener(params.getOpener()), root))
     return Errno::ACCESS;
   return past.lookupAt(directory, params.getName(), params.getAt(), root);
 }

@@ -102,13 +102,16 @@ bool runSeed(const Options& options, uint64_t seed) {
     // With two mounts the upper half of the slots is of the second.
     size_t other = sides.size() > 2 ? random.below(2) : 0;
     auto operation = randomOperation(random);
-    become(user);
     umask(mask);
     size_t base = other * (sides[0].fds.size() / 2);
-    auto wanted = operation.run(sides[0], base);
-    auto got = operation.run(sides[1 + other], base);
-    become(users().front());
-    before.push_back(std::to_string(i) + " uid " + std::to_string(user.uid) + " mount " +
+    std::string wanted, got;
+    runAs(user, [&]() {
+      wanted = operation.run(sides[0], base);
+      got = operation.run(sides[1 + other], base);
+    });
+    constexpr std::array kKinds{"", " without capabilities", " in a container"};
+    before.push_back(std::to_string(i) + " uid " + std::to_string(user.uid) +
+                     kKinds.at(static_cast<size_t>(user.kind)) + " mount " +
                      std::to_string(other + 1) + ": " + operation.text + " = " + wanted);
     if (before.size() > kShownBefore) before.pop_front();
     if (wanted == got) continue;

@@ -2,8 +2,13 @@
 
 #include <fcntl.h>
 #include <grp.h>
+#include <linux/capability.h>
+#include <sched.h>
+#include <signal.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <sys/wait.h>
 #include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
@@ -14,6 +19,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <map>
 
 namespace dfs::posix {
@@ -67,6 +73,35 @@ std::string timeText(const timespec& t, int64_t nowSec) {
   return std::to_string(t.tv_sec) + "." + std::to_string(t.tv_nsec);
 }
 
+int containerNamespace() {
+  static const int kept = [] {
+    auto holder = static_cast<pid_t>(syscall(SYS_clone, CLONE_NEWUSER | SIGCHLD, 0, 0, 0, 0));
+    while (holder == 0) pause();
+    must(holder < 0 ? -1 : 0, "clone");
+    auto directory = "/proc/" + std::to_string(holder);
+    for (const char* map : {"/uid_map", "/gid_map"})
+      std::ofstream(directory + map) << "12345 12345 2";
+    int fd = open((directory + "/ns/user").c_str(), O_RDONLY | O_CLOEXEC);
+    kill(holder, SIGKILL);
+    waitpid(holder, nullptr, 0);
+    return fd;
+  }();
+  return kept;
+}
+
+void inSharingChild(std::function<void()> work) {
+  // Nobody can leave a user namespace, or regain capabilities.
+  static std::vector<char> stack(1 << 20);
+  auto run = [](void* what) {
+    (*static_cast<std::function<void()>*>(what))();
+    return 0;
+  };
+  int flags = CLONE_VM | CLONE_FILES | CLONE_VFORK | SIGCHLD;
+  int status = -1;
+  waitpid(clone(run, stack.data() + stack.size(), flags, &work), &status, 0);
+  must(status, "an operation's process");
+}
+
 }  // namespace
 
 Scope scope;
@@ -74,8 +109,12 @@ Scope scope;
 const std::vector<User>& users() {
   static const std::vector<User> all = [] {
     if (getuid() != 0) return std::vector<User>{{getuid(), getgid(), {}}};
-    return std::vector<User>{
+    std::vector<User> some{
         {0, 0, {}}, {12345, 12345, {}}, {12346, 12346, {12345, 777}}, {12347, 777, {}}};
+    if (!scope.groups) return some;
+    some.push_back({0, 0, {}, User::Kind::WITHOUT_CAPABILITIES});
+    some.push_back({12345, 12345, {}, User::Kind::CONTAINER_ROOT});
+    return some;
   }();
   return all;
 }
@@ -87,6 +126,28 @@ void become(const User& user) {
   must(setgroups(scope.groups ? user.groups.size() : 0, user.groups.data()), "setgroups");
   must(setresgid(user.gid, user.gid, 0), "setresgid");
   must(setresuid(user.uid, user.uid, 0), "setresuid");
+}
+
+void runAs(const User& user, const std::function<void()>& work) {
+  if (user.kind == User::Kind::PLAIN) {
+    become(user);
+    work();
+    return become(users().front());
+  }
+  int container = containerNamespace();
+  inSharingChild([&]() {
+    become(user);
+    if (user.kind == User::Kind::CONTAINER_ROOT) {
+      must(setresuid(-1, 0, -1), "setresuid");
+      must(setns(container, CLONE_NEWUSER), "setns");
+      must(setresuid(user.uid, user.uid, user.uid), "setresuid");  // it keeps its capabilities
+    } else {
+      __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+      std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> none{};
+      must(static_cast<int>(syscall(SYS_capset, &header, none.data())), "capset");
+    }
+    work();
+  });
 }
 
 std::string outcome(long result) {

@@ -33,7 +33,7 @@ struct Scope {
   bool accessTimes = true;
   bool mappings = false;   // they and SEEK_END move times of access otherwise than on a local disk
   bool attributes = true;  // extended ones
-  bool groups = true;      // users have supplementary ones
+  bool groups = true;      // users have supplementary ones, and capabilities of their own
   bool removals =
       true;  // of a directory are known to the kernel that asks: EACCES or ENOENT in one is its own word
 };
@@ -43,10 +43,14 @@ struct User {
   uid_t uid;
   gid_t gid;
   std::vector<gid_t> groups;
+  enum class Kind { PLAIN, WITHOUT_CAPABILITIES, CONTAINER_ROOT } kind = Kind::PLAIN;
+  // A container maps the ids 12345 and 12346 to themselves.
 };
 const std::vector<User>& users();
 // Root first, if the program is root; else only who it is.
 void become(const User& user);  // real, effective and file-system ids; root can come back
+void runAs(const User& user, const std::function<void()>& work);
+// With this process's memory and descriptors. Afterwards it is the first user.
 
 constexpr size_t kSlots = 6;  // of one mount
 
