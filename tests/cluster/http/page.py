@@ -9,7 +9,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from selenium import webdriver
-from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
+from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException, WebDriverException
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
@@ -38,7 +38,15 @@ class Browser(webdriver.Chrome):
         self.execute_cdp_cmd(command, parameters)
 
     def until(self, holds):
-        return WebDriverWait(self, 30, 0.05, (NoSuchElementException, StaleElementReferenceException)).until(lambda _: holds())
+        def look(_):
+            try:
+                return holds()
+            except WebDriverException as error:
+                # Chromium's other word for a stale element, while a page is being replaced.
+                if 'does not belong to the document' not in str(error):
+                    raise
+                return False
+        return WebDriverWait(self, 30, 0.05, (NoSuchElementException, StaleElementReferenceException)).until(look)
 
     def find(self, selector):
         return self.until(lambda: self.find_element(By.CSS_SELECTOR, selector))
