@@ -86,10 +86,16 @@ setpriv --reuid 1504 --regid 1504 --clear-groups /usr/bin/python3 -c "
 import os
 f = os.open('$W/f', os.O_RDONLY)
 copies = [os.dup(f) for _ in range(500)]
-os.execv('/bin/sleep', ['sleep', '600'])" &
+print('exec', flush=True)
+os.execv('/bin/sleep', ['sleep', '600'])" > "$ROOT/sleeper" &
 sleeper=$!
-until_true 60 grep -qx sleep "/proc/$sleeper/comm" || fail "its closes are delayed"
-kill $sleeper
+until_true 60 test -s "$ROOT/sleeper"
+# Newer kernels flush before they take the lock, and there the closes may be delayed.
+for _ in {1..10}; do
+  timeout -s KILL 60 cat "/proc/$sleeper/maps" > /dev/null || fail "root waits for its closes"
+  sleep 0.1
+done
+kill -KILL $sleeper
 
 say "a remount and a new leader; the program stays killable"
 "$DFS" remount "$M1" > /dev/null
