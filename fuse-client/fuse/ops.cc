@@ -346,6 +346,25 @@ Caller FuseOps::callerOf(const Request& r, bool withRights) {
   return caller;
 }
 
+Caller FuseOps::changerOf(const Request& r, Change change) {
+  auto caller = callerOf(r);
+  trustKernelForRoot(caller, change);
+  return caller;
+}
+
+void FuseOps::trustKernelForRoot(Caller& caller, Change change) {
+  // overlayfs acts with its mounter's capabilities, which /proc does not show. Where the kernel has
+  // just walked the path, its check has used them, and current attributes (A24).
+  if (caller.uid != 0 || !caller.scope) return;
+  if (change == Change::ATTRIBUTES) {
+    auto call =
+        callers_.isExecuting(caller.tid) ? SystemCall::OTHER : callers_.systemCall(caller.tid);
+    if (call != SystemCall::INSPECTS && !changesName(call)) return;
+  }
+  auto fsetid = bitOf(Capability::FSETID);
+  caller.scope = {~fsetid | (caller.capabilities & fsetid)};
+}
+
 void FuseOps::save(schema::FuseState::Builder to) const {
   places_.save(to);
   probe_->save(to);

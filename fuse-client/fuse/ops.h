@@ -120,8 +120,13 @@ class FuseOps {
   kj::Promise<Outcome<Attr>> getattrOfRoot(int32_t tid);
   // Neither keeps umount(8) waiting for the servers of an idle mount.
 
-  static RenameGuard::Asker askerOf(const fuse_ctx& by) { return {by.pid, by.uid}; }
+  RenameGuard::Asker askerOf(const fuse_ctx& by) const {
+    return {by.pid, by.uid, serving_.timer.now()};
+  }
   Caller callerOf(const Request& r, bool withRights = true);
+  enum class Change { NAME, ATTRIBUTES };
+  Caller changerOf(const Request& r, Change change);
+  void trustKernelForRoot(Caller& caller, Change change);
   Caller openerOf(const Request& r, bool withRights = true);  // REQUIRES: it is being dispatched
   void replyEntry(Request& r, Outcome<Attr> made, fuse_ino_t parent, const std::string& name,
                   bool isNew = true);
@@ -139,11 +144,11 @@ class FuseOps {
   uint32_t maxRead_ = 0;
   bool maySelinuxBeOn_ = true;
   DirectoryPlaces places_;
-  RenameGuard renames_{vfs_, callers_};
   NameListings nameListings_;
   std::string description_;
   Errno unreportedSyncError_ = Errno::OK;
   Serving serving_;
+  RenameGuard renames_{vfs_, serving_.timer, callers_};
   RequestPacer pacer_{vfs_, serving_.timer, callers_};
 };
 

@@ -160,7 +160,8 @@ Task<void> FuseOps::statx(Request& r, InodeId ino) {
 }
 
 Task<void> FuseOps::setattr(Request& r, InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle) {
-  auto attr = co_await vfs_.setattr(ino, kj::mv(set), kj::mv(handle), callerOf(r));
+  auto attr =
+      co_await vfs_.setattr(ino, kj::mv(set), kj::mv(handle), changerOf(r, Change::ATTRIBUTES));
   if (!attr.ok()) {
     r.error(attr.err());
     co_return;

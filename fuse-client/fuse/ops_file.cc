@@ -30,7 +30,9 @@ Caller FuseOps::openerOf(const Request& r, bool withRights) {
 Task<void> FuseOps::create(Request& r, fuse_ino_t parent, std::string name, mode_t mode,
                            fuse_file_info fi) {
   if (name == kUnnamed) name.clear();
-  auto made = co_await vfs_.create(inode(parent), name, mode & 07777, fi.flags, openerOf(r));
+  auto caller = openerOf(r);
+  trustKernelForRoot(caller, Change::NAME);
+  auto made = co_await vfs_.create(inode(parent), name, mode & 07777, fi.flags, kj::mv(caller));
   if (!made.ok()) {
     r.error(made.err());
     co_return;

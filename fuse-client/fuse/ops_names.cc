@@ -44,6 +44,7 @@ void FuseOps::replyEntry(Request& r, Outcome<Attr> made, fuse_ino_t parent,
 }
 
 Task<void> FuseOps::lookup(Request& r, fuse_ino_t parent, std::string name) {
+  auto asker = askerOf(r.context());
   nameListings_.usedAttributes(parent);
   auto looking = vfs_.isSnapName(name) || vfs_.dependsOnCaller(inode(parent))
                      ? vfs_.past().userView().lookup(inode(parent), name, true, callerOf(r))
@@ -66,7 +67,7 @@ Task<void> FuseOps::lookup(Request& r, fuse_ino_t parent, std::string name) {
     bool isDecided = false;
     KJ_DEFER(if (!isDecided || reply != RenameGuard::Reply::ENTRY) vfs_.forget(found->ino, 1));
     EntryName entry{inode(parent), name};
-    reply = co_await renames_.found(askerOf(r.context()), kj::mv(entry), *found,
+    reply = co_await renames_.found(asker, kj::mv(entry), *found,
                                     places_.hasMoved(found->ino, {parent, name}));
     isDecided = true;
   }
@@ -93,39 +94,42 @@ Task<void> FuseOps::mknod(Request& r, fuse_ino_t parent, std::string name, mode_
     r.error(Errno::INVAL);
     co_return;
   }
-  auto made = co_await vfs_.mknod(inode(parent), name, kind, mode & 07777, rdev, callerOf(r));
+  auto made = co_await vfs_.mknod(inode(parent), name, kind, mode & 07777, rdev,
+                                  changerOf(r, Change::NAME));
   replyEntry(r, kj::mv(made), parent, name);
 }
 
 Task<void> FuseOps::mkdir(Request& r, fuse_ino_t parent, std::string name, mode_t mode) {
-  auto made = co_await vfs_.mkdir(inode(parent), name, mode & 07777, callerOf(r));
+  auto made = co_await vfs_.mkdir(inode(parent), name, mode & 07777, changerOf(r, Change::NAME));
   replyEntry(r, kj::mv(made), parent, name);
 }
 
 Task<void> FuseOps::symlink(Request& r, std::string target, fuse_ino_t parent, std::string name) {
-  auto made = co_await vfs_.symlink(inode(parent), name, kj::mv(target), callerOf(r));
+  auto made =
+      co_await vfs_.symlink(inode(parent), name, kj::mv(target), changerOf(r, Change::NAME));
   replyEntry(r, kj::mv(made), parent, name);
 }
 
 Task<void> FuseOps::link(Request& r, InodeId ino, fuse_ino_t parent, std::string name) {
-  auto made = co_await vfs_.link(ino, inode(parent), name, callerOf(r));
+  auto made = co_await vfs_.link(ino, inode(parent), name, changerOf(r, Change::NAME));
   replyEntry(r, kj::mv(made), parent, name);
 }
 
 Task<void> FuseOps::unlink(Request& r, InodeId parent, std::string name) {
-  auto err = co_await vfs_.unlink(parent, kj::mv(name), callerOf(r));
+  auto err = co_await vfs_.unlink(parent, kj::mv(name), changerOf(r, Change::NAME));
   r.error(err);
 }
 
 Task<void> FuseOps::rmdir(Request& r, InodeId parent, std::string name) {
-  auto err = co_await vfs_.rmdir(parent, kj::mv(name), callerOf(r));
+  auto err = co_await vfs_.rmdir(parent, kj::mv(name), changerOf(r, Change::NAME));
   r.error(err);
 }
 
 Task<void> FuseOps::rename(Request& r, fuse_ino_t from, std::string fromName, fuse_ino_t to,
                            std::string toName, uint32_t flags) {
   renames_.callEnded(askerOf(r.context()));
-  auto err = co_await vfs_.rename(inode(from), fromName, inode(to), toName, flags, callerOf(r));
+  auto err = co_await vfs_.rename(inode(from), fromName, inode(to), toName, flags,
+                                  changerOf(r, Change::NAME));
   if (err == Errno::OK) {
     places_.renamed({from, fromName}, {to, toName}, (flags & RENAME_EXCHANGE) != 0);
   }

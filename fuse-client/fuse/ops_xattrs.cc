@@ -27,7 +27,8 @@ Task<void> FuseOps::setxattr(Request& r, InodeId ino, std::string name, kj::Arra
     r.error(Errno::INVAL);
     co_return;
   }
-  auto err = co_await vfs_.setxattr(ino, kj::mv(name), kj::mv(value), replace, callerOf(r));
+  auto err = co_await vfs_.setxattr(ino, kj::mv(name), kj::mv(value), replace,
+                                    changerOf(r, Change::ATTRIBUTES));
   r.error(err);
 }
 
@@ -120,7 +121,7 @@ Task<void> FuseOps::listxattr(Request& r, InodeId ino, size_t room) {
 }
 
 Task<void> FuseOps::removexattr(Request& r, InodeId ino, std::string name) {
-  auto err = co_await vfs_.removexattr(ino, kj::mv(name), callerOf(r));
+  auto err = co_await vfs_.removexattr(ino, kj::mv(name), changerOf(r, Change::ATTRIBUTES));
   r.error(err);
 }
 

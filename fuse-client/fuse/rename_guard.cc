@@ -4,7 +4,8 @@ namespace dfs {
 namespace {
 
 constexpr size_t kRecentAskersMax = 4096;
-constexpr size_t kNamesVerifiedMax = 8;
+constexpr size_t kNamesVerifiedMax = 256;
+constexpr kj::Duration kBetweenLookupsMax = 200 * kj::MILLISECONDS;  // of one unseen call
 constexpr uint32_t kLookupsOfTarget = 2;  // a cached name is revalidated, and then looked up anew
 
 }  // namespace
@@ -47,7 +48,8 @@ Task<RenameGuard::Reply> RenameGuard::found(Asker by, EntryName name, Attr attr,
     // Where the call cannot be seen, only the lookup before this one suggests a rename.
     bool mayRename = (call == SystemCall::UNSEEN || call == SystemCall::UNNUMBERED) &&
                      isSecondName && attr.kind == schema::Kind::FILE &&
-                     last.standIns < kLookupsOfTarget;
+                     last.standIns < kLookupsOfTarget &&
+                     by.at - last.answered <= kBetweenLookupsMax;
     if (!isRename(call)) others.clear();
     if (isSecondName) others.push_back(last.name);
     bool hasMoved = isDirectory;
@@ -64,6 +66,7 @@ Task<RenameGuard::Reply> RenameGuard::found(Asker by, EntryName name, Attr attr,
   } else if (reply != Reply::RETRY) {
     next = {kj::mv(name), attr.ino, 0, next.isRetried};
   }
+  next.answered = timer_.now();
   co_return reply;
 }
 

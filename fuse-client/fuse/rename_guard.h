@@ -3,13 +3,15 @@
 //
 // If it finds one inode under both names, it returns 0 without a request. So the second lookup is answered with a *stand-in*: a node of
 // its own, without a timeout, which is not counted and serves only that rename. Any other use of one fails with ESTALE, at which the
-// kernel repeats the lookup.
+// kernel repeats the lookup of most calls.
 //
 // Thread: the loop's. Owner: FuseOps; the arguments outlive it.
 
 #include "common/async/task.h"
 #include "fuse-client/fuse/caller.h"
 #include "fuse-client/fuse/directory_places.h"
+
+#include <kj/timer.h>
 
 #include <unordered_map>
 
@@ -24,10 +26,12 @@ class RenameGuard {
   struct Asker {
     int32_t tid;  // 0: of another PID namespace
     uint32_t uid;
+    kj::TimePoint at = kj::origin<kj::TimePoint>();  // when its LOOKUP came
   };
   enum class Reply { ENTRY, STAND_IN, RETRY };  // RETRY: with ESTALE
 
-  RenameGuard(Vfs& vfs, CallerStatus& callers) : vfs_(vfs), callers_(callers) {}
+  RenameGuard(Vfs& vfs, kj::Timer& timer, CallerStatus& callers)
+      : vfs_(vfs), timer_(timer), callers_(callers) {}
   KJ_DISALLOW_COPY(RenameGuard);
 
   Task<Reply> found(Asker by, EntryName name, Attr attr, bool isMovedDirectory);
@@ -41,12 +45,14 @@ class RenameGuard {
     InodeId ino;
     uint32_t standIns = 0;  // given since, for that inode
     bool isRetried = false;
+    kj::TimePoint answered = kj::origin<kj::TimePoint>();
   };
 
   LastLookup& lastOf(Asker by);
   Task<bool> isAnyGone(std::vector<EntryName> names, InodeId ino);
 
   Vfs& vfs_;
+  kj::Timer& timer_;
   CallerStatus& callers_;
   std::unordered_map<uint64_t, LastLookup> recent_, older_;  // by thread, or else by user
   uint8_t standIns_ = 0;

@@ -42,6 +42,13 @@ TEST(RenameGuard, AnUnseenOpenIsRefusedOnceAndThenGetsTheInode) {
   EXPECT_EQ(nodeOfName(w, "log.1"), 40U);
 }
 
+TEST(RenameGuard, UnseenLookupsThatAreFarApartAreNotOneRename) {
+  World w;
+  EXPECT_EQ(nodeOfName(w, "log"), 40U);
+  w.timer.advanceTo(w.timer.now() + kj::SECONDS);
+  EXPECT_EQ(nodeOfName(w, "log.1"), 40U);
+}
+
 TEST(RenameGuard, ARenameThatMustNotReplaceIsRetriedOnlyOnce) {
   World w;
   w.callers.call = SystemCall::RENAMES_NO_REPLACE;

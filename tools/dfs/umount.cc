@@ -99,7 +99,9 @@ int unmountWithoutNote(const MountLine& mount, bool lazy) {
   bool isDead = flushed == ENOTCONN || flushed == ECONNABORTED;
   if (!flushed || isDead || isStillMounted(mount)) return kExitOk;
   // A process of another PID namespace has another start time here, and is not waited for.
-  return awaitEnd({described.pid, described.born}, lazy, [&]() { return flushed == 0; });
+  // EACCES: this user may not open the top directory, which says nothing about the writes.
+  return awaitEnd({described.pid, described.born}, lazy,
+                  [&]() { return flushed == 0 || flushed == EACCES; });
 }
 
 int unmount(const std::string& given, bool lazy) {

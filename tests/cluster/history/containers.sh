@@ -68,3 +68,14 @@ for call in lambda: os.fchown(file, 0, 0), lambda: os.fchmod(file, 0o4777), lamb
         print(errno.errorcode[error.errno], end=" ")'
   equal "$(stat -c '%u %a' taken)" "1001 666"
 done
+
+say "overlayfs works with its mounter's capabilities, whatever the caller's are"
+mkdir -p upper work "$ROOT"/{merged,lower/shared}
+echo old | tee "$ROOT"/lower/shared/{changed,removed} > /dev/null
+chown -R 1001:1001 "$ROOT/lower/shared"
+chmod -R a+w "$ROOT/lower/shared"
+if mount -t overlay overlay -o "lowerdir=$ROOT/lower,upperdir=$M1/upper,workdir=$M1/work" "$ROOT/merged"; then
+  extra_cleanup() { umount -l "$ROOT/merged"; }
+  powerless_root sh -ec 'cd "$0/shared"; echo new >> changed; rm removed; mkdir made; mv changed made/' "$ROOT/merged"
+  equal "$(stat -c %u upper/shared/made/changed) $(xargs < upper/shared/made/changed)" "1001 old new"
+fi
