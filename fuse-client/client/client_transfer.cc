@@ -1,7 +1,6 @@
 #include "fuse-client/client/client_transfer.h"
 
 #include "common/async/detached.h"
-#include "fuse-client/meta/metadata_replay.h"
 
 namespace dfs {
 
@@ -114,7 +113,7 @@ void ClientTransfer::resume() {
       (void)file->kernel().invalidatePages();
     }
   }
-  parts_.oplog.awaitInherited(metadataReplayOf(parts_.session, parts_.mutations, predecessor_));
+  parts_.oplog.awaitInherited(parts_.recovery.replayOf(predecessor_));
 }
 
 void ClientTransfer::recordIn(Recorder recorder) {

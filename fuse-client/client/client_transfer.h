@@ -5,6 +5,7 @@
 
 #include "fuse-client/history/snap_view.h"
 #include "fuse-client/ops/file_creator.h"
+#include "fuse-client/ops/recovery.h"
 #include "fuse-client/remote/last_use.h"
 #include "fuse-client/remote/store_writer.h"
 #include "fuse-client/vfs/state_transfer.h"
@@ -21,7 +22,7 @@ class ClientTransfer final : public StateTransfer {
     QuotaCredits& credits;
     Accesses& accesses;
     OpLog& oplog;
-    Mutations& mutations;
+    Recovery& recovery;
     BlockIdCache& blockIds;
     FileTable& files;
     Locks& locks;

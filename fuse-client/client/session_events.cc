@@ -1,16 +1,12 @@
 #include "fuse-client/client/session_events.h"
 
-#include "fuse-client/meta/metadata_replay.h"
-
 namespace dfs {
 
-SessionEvents::SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache,
-                             OpLog& oplog, DirectoryLeases& directoryLeases,
-                             WriteBehind& writeBehind, Mutations& mutations, Locks& locks,
-                             LeaseRecalls& recalls, BulkRelease& bulkRelease, InodeRefs& refs,
-                             Recovery& recovery)
-    : session_(session),
-      kernel_(kernel),
+SessionEvents::SessionEvents(KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
+                             DirectoryLeases& directoryLeases, WriteBehind& writeBehind,
+                             Mutations& mutations, Locks& locks, LeaseRecalls& recalls,
+                             BulkRelease& bulkRelease, InodeRefs& refs, Recovery& recovery)
+    : kernel_(kernel),
       cache_(cache),
       oplog_(oplog),
       directoryLeases_(directoryLeases),
@@ -54,16 +50,9 @@ void SessionEvents::ended(SessionId session) {
   mutations_.sessionEnded();
   directoryLeases_.sessionEnded();
   writeBehind_.sessionEnded();
-  oplog_.sessionEnded(replayFor(session));
+  oplog_.sessionEnded(recovery_.replayFor(session, oplog_.oldestMs()));
   refs_.sessionEnded();
   recovery_.sessionEnded(session);
-}
-
-kj::Maybe<OpLog::Replay> SessionEvents::replayFor(SessionId ended) {
-  KJ_IF_MAYBE(origin, recovery_.originOfWork(ended, oplog_.oldestMs())) {
-    return metadataReplayOf(session_, mutations_, kj::mv(*origin));
-  }
-  return nullptr;
 }
 
 void SessionEvents::recall(InodeId ino, uint64_t sequence) {

@@ -20,7 +20,7 @@ namespace dfs {
 
 class SessionEvents final : public SessionListener {
  public:
-  SessionEvents(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
+  SessionEvents(KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
                 DirectoryLeases& directoryLeases, WriteBehind& writeBehind, Mutations& mutations,
                 Locks& locks, LeaseRecalls& recalls, BulkRelease& bulkRelease, InodeRefs& refs,
                 Recovery& recovery);
@@ -51,9 +51,6 @@ class SessionEvents final : public SessionListener {
   kj::Promise<void> prepareHandover() override;
 
  private:
-  kj::Maybe<OpLog::Replay> replayFor(SessionId ended);
-
-  Session& session_;
   KernelCache& kernel_;
   MetadataCache& cache_;
   OpLog& oplog_;

@@ -139,6 +139,7 @@ kj::Promise<void> File::recovered() {
 
 void File::setLinks(uint32_t count) {
   unlinked_ = count == 0;
+  if (!changesAtUnlink_) changesAtUnlink_ = changes_;
   if (unlinked_) errors_.discarded();
 }
 

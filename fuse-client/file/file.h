@@ -123,6 +123,7 @@ class File final : public kj::Refcounted {
     return unlinked_;
   }  // as far as this mount knows: its writes are not worth a copy
   void setLinks(uint32_t count);
+  bool wasChangedAfterUnlink() const { return changesAtUnlink_.value_or(changes_) != changes_; }
   const InodeMap::Name& lastName() const {
     return lastName_;
   }  // of a dirty file that the kernel has forgotten
@@ -180,6 +181,7 @@ class File final : public kj::Refcounted {
   uint64_t recoveryEra_ = 0;
   Signal recoveryEnded_;
   bool unlinked_ = false;
+  std::optional<uint64_t> changesAtUnlink_;  // at the first change of its links here
   InodeMap::Name lastName_;
 
   kj::Own<PendingIo> io_ = kj::refcounted<PendingIo>(side_.window);

@@ -73,7 +73,8 @@ Task<ConditionalCommands::State> ConditionalCommands::stateOf(InodeId ino) {
   auto answer = co_await session_.ask<schema::Session::GetattrResults>(make);
   if (answer.getErr() != Errno::OK) co_return State();
   auto attr = answer.getAttr();
-  co_return State{versionOf(attr), attr.getMode(), attr.getNlink()};
+  co_return State{versionOf(attr), attr.getMode(), attr.getNlink(),
+                  attr.getKind() == schema::Kind::FILE};
 }
 
 Task<std::optional<std::set<uint64_t>>> ConditionalCommands::appliedRequests(SessionId ended) {

@@ -23,6 +23,7 @@ class ConditionalCommands {
   struct State {
     uint64_t version = 0;  // 0: it does not exist
     uint32_t mode = 0, links = 0;
+    bool isFile = false;
   };
   Task<State> stateOf(InodeId ino);  // waits for its lease holder
   Task<std::optional<std::set<uint64_t>>> appliedRequests(SessionId ended);  // none: unknown

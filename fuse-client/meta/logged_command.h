@@ -5,10 +5,12 @@
 
 #include "common/posix/inode_version.h"
 #include "fuse-client/meta/quota_credits.h"
+#include "fuse-client/vfs/vfs.h"
 
 #include <capnp/message.h>
 #include <rpc-schema/mount_state.capnp.h>
 
+#include <map>
 #include <set>
 
 namespace dfs {
@@ -36,7 +38,9 @@ struct ReplayResult {
   std::set<InodeId> lost =
       {};  // by steps that were left out or went to another name; the log has their paths
   std::set<InodeId> unprotected = {};  // a change of their mode or owner was left out
-  std::set<InodeId> misplaced = {};    // their removal, or their move to another directory, was
+  std::set<InodeId> misplaced = {};    // their move to another directory was
+  std::set<InodeId> unremoved = {};    // their removal was
+  std::map<InodeId, EntryName> unfinishedSaves = {};  // files, and the names that they were to take
 };
 
 }  // namespace dfs

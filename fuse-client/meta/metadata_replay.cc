@@ -26,19 +26,7 @@ bool setsOwner(schema::Command::Do::Reader what) {
   return what.getSetattr().getSet().getUid() || what.getSetattr().getSet().getGid();
 }
 
-bool leavesDirectory(schema::Command::Do::Reader what) {
-  return what.isUnlink() || what.getRename().getFromParent() != what.getRename().getToParent();
-}
-
 }  // namespace
-
-OpLog::Replay metadataReplayOf(Session& session, Mutations& mutations, WorkOrigin origin) {
-  return [&session, &mutations, work = kj::mv(origin)](std::vector<LoggedCommand> commands) {
-    auto replay = kj::heap<MetadataReplay>(session, mutations, kj::mv(commands), work);
-    kj::Promise<ReplayResult> result = replay->run();
-    return result.attach(kj::mv(replay));
-  };
-}
 
 Task<ReplayResult> MetadataReplay::run() {
   // This waits until the old session's leases have passed on, and with them its locks.
@@ -53,7 +41,12 @@ Task<ReplayResult> MetadataReplay::run() {
   std::map<InodeId, const Step*> lastDropped;
   for (auto& step : net.dropped) {
     lastDropped[step.subject] = &step;
-    if (leavesDirectory(step.root().getDo())) result_.misplaced.insert(step.subject);
+    auto what = step.root().getDo();
+    if (what.isUnlink()) {
+      result_.unremoved.insert(step.subject);
+    } else if (what.getRename().getFromParent() != what.getRename().getToParent()) {
+      result_.misplaced.insert(step.subject);
+    }
   }
   for (auto& step : steps_) {
     auto err = Errno::IO;
@@ -103,29 +96,11 @@ Task<void> MetadataReplay::drop(Step& step, bool isLastOfSubject) {
       co_await pathForLog(session_, InodeId(rename.getToParent()), textOf(rename.getToName()));
   KJ_LOG(ERROR, "a rename that the ended session had not sent is dropped", path.c_str(),
          target.c_str());
-  bool isWhereItBelongs =
-      !result_.misplaced.contains(step.subject) && !result_.unprotected.contains(step.subject);
-  if (step.replaced && isLastOfSubject && isWhereItBelongs) co_await linkUnfinishedSave(step);
-}
-
-Task<void> MetadataReplay::linkUnfinishedSave(Step& rename) {
-  // Its temporary name stays, but nobody would look for it there.
-  bool hasPassed = co_await hasLockPassed(rename.subject);
-  if (hasPassed) co_return;
-  auto wanted = rename.root().asReader().getDo().getRename();
-  auto name =
-      recoveredName(textOf(wanted.getToName()), rename.subject, session_.clock().wallTime());
-  capnp::MallocMessageBuilder message;
-  auto command = message.initRoot<schema::Command>();
-  command.setCredentials(rename.root().getCredentials());
-  auto link = command.getDo().initLink();
-  link.setIno(rename.subject.value);
-  link.setParent(wanted.getToParent());
-  link.setName(dataOf(name));
-  auto err = co_await send(command, Precondition());
-  if (err != Errno::OK) co_return;
-  auto path = co_await pathForLog(session_, InodeId(wanted.getToParent()), name);
-  KJ_LOG(ERROR, "the file that it would have put in place is kept as", path.c_str());
+  if (!step.replaced || !isLastOfSubject) co_return;
+  auto state = co_await server_.stateOf(step.subject);
+  if (state.isFile)
+    result_.unfinishedSaves[step.subject] = {InodeId(rename.getToParent()),
+                                             textOf(rename.getToName())};
 }
 
 Task<void> MetadataReplay::dropApplied() {
@@ -200,7 +175,9 @@ Task<Errno> MetadataReplay::changeAttributes(Step& step) {
   auto what = step.root().asReader().getDo();
   if (diverted_.contains(step.subject) && setsMode(what)) co_return Errno::OK;  // it stays private
   // What was meant for another place must not open it here.
-  bool mayOpenIt = result_.misplaced.contains(step.subject) && (setsMode(what) || setsOwner(what));
+  bool isElsewhere =
+      result_.misplaced.contains(step.subject) || result_.unremoved.contains(step.subject);
+  bool mayOpenIt = isElsewhere && (setsMode(what) || setsOwner(what));
   Precondition unchanged{expected(step.subject)};
   auto err = Errno::CHANGED;
   if (!mayOpenIt) err = co_await send(step.root(), unchanged);

@@ -33,7 +33,6 @@ class MetadataReplay {
   Task<void> dropApplied();
   Task<size_t> guessApplied();  // how many steps, for a name server that does not know
   Task<void> drop(Step& step, bool isLastOfSubject);  // a removal or a rename
-  Task<void> linkUnfinishedSave(Step& rename);
   Task<Errno> repeat(Step& step);
   Task<bool> hasLockPassed(InodeId subject);
   Task<Errno> create(Step& step);
@@ -55,7 +54,5 @@ class MetadataReplay {
   std::set<InodeId> diverted_;  // created under another name, and private, because theirs was taken
   ReplayResult result_;
 };
-
-OpLog::Replay metadataReplayOf(Session& session, Mutations& mutations, WorkOrigin origin);
 
 }  // namespace dfs

@@ -312,8 +312,7 @@ Task<void> OpLog::runReplay(Replay replay, std::vector<LoggedCommand> commands) 
   KJ_DEFER(cache_.setSuspended(false));
   KJ_DEFER(endReplay(result));
   result = co_await replay(kj::mv(commands));
-  unprotected_ = kj::mv(result.unprotected);
-  misplaced_ = kj::mv(result.misplaced);
+  lastReplay_ = result;
 }
 
 void OpLog::endReplay(const ReplayResult& result) {

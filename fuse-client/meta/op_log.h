@@ -72,8 +72,7 @@ class OpLog {
   void addClaims(Claims& claims) const;  // last: it replaces the claims on new inodes
   using Replay = kj::Function<kj::Promise<ReplayResult>(std::vector<LoggedCommand>)>;
   void sessionEnded(kj::Maybe<Replay> replay);  // null: what is queued is lost
-  bool leftUnprotected(InodeId ino) const { return unprotected_.contains(ino); }  // the last replay
-  bool leftMisplaced(InodeId ino) const { return misplaced_.contains(ino); }      // likewise
+  const ReplayResult& lastReplay() const { return lastReplay_; }
 
   uint64_t contradicted() const {
     return contradicted_;
@@ -130,7 +129,7 @@ class OpLog {
   Recorder recorder_;
   std::vector<LoggedCommand> inherited_;  // they count in `added_`; the queue is empty meanwhile
   std::vector<uint64_t> inheritedLocks_;  // files that were locked while these were queued
-  std::set<InodeId> unprotected_, misplaced_;
+  ReplayResult lastReplay_;
 };
 
 }  // namespace dfs

@@ -69,10 +69,15 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
   if (what.isRename() && leases_.policyOf(InodeId(what.getRename().getFromParent())) !=
                              leases_.policyOf(InodeId(what.getRename().getToParent())))
     return nullptr;  // J5
+  auto answer = prediction.message->getRoot<schema::Session::ApplyResults>();
+  // A replay would create it there with its creator's rights (D5).
+  if (what.isRename() && what.getRename().getFromParent() != what.getRename().getToParent() &&
+      oplog_.isNew(InodeId(answer.getAttr().getIno())) && !session_.restrictions().fixedUser &&
+      answer.getAttr().getUid() != command.getCredentials().getUid())
+    return nullptr;
   auto charged = charge(what.asReader());
   if (charged == nullptr) return nullptr;
   ++answers_;
-  auto answer = prediction.message->getRoot<schema::Session::ApplyResults>();
   if (prediction.changes) {
     LoggedCommand logged{kj::mv(message), InodeId(answer.getAttr().getIno()),
                          answer.getAttr().getMode(), InodeId()};

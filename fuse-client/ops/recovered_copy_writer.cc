@@ -27,6 +27,10 @@ bool isScattered(const Contents& contents) {
 
 }  // namespace
 
+bool canCopyPublished(const BlockMap& map) {
+  return map.complete() && map.storedBytes() <= kRecoveredBaseBytesMax;
+}
+
 RecoveredCopyWriter::RecoveredCopyWriter(Clock& clock, StoreReader& storage,
                                          AttributeSetter& setter, Xattrs& xattrs,
                                          WriteCalls& writes)
@@ -85,7 +89,7 @@ Task<Errno> RecoveredCopyWriter::copyPublished(const UnsavedFile& unsaved, Targe
   // The old blocks, as far as they still exist.
   auto& map = unsaved.contents.map();
   auto size = unsaved.contents.publishedSize();
-  partial = !map.complete() || map.storedBytes() > kRecoveredBaseBytesMax;
+  partial = !canCopyPublished(map);
   if (partial) co_return Errno::OK;
   auto rows = map.publishedRows();
   for (auto& [index, row] : rows) {

@@ -12,6 +12,8 @@
 
 namespace dfs {
 
+bool canCopyPublished(const BlockMap& map);  // otherwise a copy has only the unsaved writes
+
 class RecoveredCopyWriter {
  public:
   RecoveredCopyWriter(Clock& clock, StoreReader& storage, AttributeSetter& setter, Xattrs& xattrs,

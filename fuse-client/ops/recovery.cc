@@ -1,11 +1,14 @@
 #include "fuse-client/ops/recovery.h"
 
+#include "fuse-client/meta/metadata_replay.h"
+
 namespace dfs {
 
-Recovery::Recovery(Session& session, KernelCache& kernel, FileTable& files, Locks& locks,
-                   SqliteFence& sqlite, FileLeases& leases, JournalReplay& replay,
+Recovery::Recovery(Session& session, Mutations& mutations, KernelCache& kernel, FileTable& files,
+                   Locks& locks, SqliteFence& sqlite, FileLeases& leases, JournalReplay& replay,
                    RecoveredCopies& copies, kj::TaskSet& tasks, bool recoversWork)
     : session_(session),
+      mutations_(mutations),
       kernel_(kernel),
       files_(files),
       locks_(locks),
@@ -67,9 +70,34 @@ Task<void> Recovery::fence(InodeId ino, bool withJournal) {
   for (auto one : fenced) co_await drain(one);
 }
 
-kj::Maybe<WorkOrigin> Recovery::originOfWork(SessionId session, uint64_t sinceMs) {
+kj::Maybe<OpLog::Replay> Recovery::replayFor(SessionId session, uint64_t sinceMs) {
   if (!recoversWork_) return nullptr;
-  return WorkOrigin{{session}, sqlite_.locksProtecting("", sinceMs, session_.clock().bootMs())};
+  return replayOf({{session}, sqlite_.locksProtecting("", sinceMs, session_.clock().bootMs())});
+}
+
+OpLog::Replay Recovery::replayOf(WorkOrigin origin) {
+  return [this, work = kj::mv(origin)](std::vector<LoggedCommand> commands) {
+    auto replay = kj::heap<MetadataReplay>(session_, mutations_, kj::mv(commands), work);
+    kj::Promise<ReplayResult> done = replay->run();
+    // Before the replay counts as ended, so that no later call has changed these files.
+    return done.attach(kj::mv(replay)).then([this, work](ReplayResult&& result) {
+      for (auto& [ino, name] : result.unfinishedSaves) keepUnfinishedSave(ino, name, work);
+      return kj::mv(result);
+    });
+  };
+}
+
+void Recovery::keepUnfinishedSave(InodeId ino, const EntryName& name, const WorkOrigin& origin) {
+  // Its temporary name stays, but nobody would look there, and the next save may reuse it.
+  if (!recovering_.contains(ino)) {
+    auto work = kj::refcounted<Unsaved>(UnsavedFile{ino, {}, origin, {}, {}, true});
+    work->needsCopy = true;
+    work->file.name = {name.directory, name.name};
+    tasks_.add(recover(files_.get(ino), kj::mv(work)));
+    return;
+  }
+  recovering_.at(ino)->needsCopy = true;
+  recovering_.at(ino)->file.name = {name.directory, name.name};
 }
 
 UnsavedFile Recovery::takeUnsaved(File& file, SessionId session) {
@@ -104,15 +132,31 @@ Task<void> Recovery::recover(kj::Own<File> file, kj::Own<Unsaved> work) {
   KJ_DEFER(recovering_.erase(unsaved.ino));
   file->beginRecovery(session_.era());
   KJ_DEFER(file->endRecovery());
+  bool hasWrites = !unsaved.contents.journal().empty();
+  auto err = Errno::OK;
+  if (hasWrites || !work->needsCopy) {
+    err = co_await inEachSession(
+        [&]() -> kj::Promise<Errno> { return replay_.commit(kj::addRef(*file), unsaved); });
+  }
+  if (err != Errno::OK && hasWrites) {
+    file->loseData("the session ended before it was synced, and it cannot be committed now");
+    if (!file->unlinked()) co_await copies_.keep(unsaved);
+  } else if (work->needsCopy) {
+    err = co_await inEachSession(
+        [&]() -> kj::Promise<Errno> { return replay_.loadCommitted(kj::addRef(*file), unsaved); });
+    if (err == Errno::OK && canCopyPublished(unsaved.contents.map()))
+      co_await copies_.keep(unsaved);
+  }
+}
+
+Task<Errno> Recovery::inEachSession(kj::Function<kj::Promise<Errno>()> step) {
   auto err = Errno::IO;
   for (uint64_t era = 0; err == Errno::IO && era != session_.era();) {
     era = session_.era();
-    auto tried = co_await attempt(kj::Promise<Errno>(replay_.commit(kj::addRef(*file), unsaved)));
+    auto tried = co_await attempt(step());
     err = tried.value.orDefault(Errno::IO);
   }
-  if (err == Errno::OK || unsaved.contents.journal().empty()) co_return;
-  file->loseData("the session ended before it was synced, and it cannot be committed now");
-  if (!file->unlinked()) co_await copies_.keep(unsaved);
+  co_return err;
 }
 
 }  // namespace dfs

@@ -17,15 +17,16 @@ namespace dfs {
 
 class Recovery {
  public:
-  Recovery(Session& session, KernelCache& kernel, FileTable& files, Locks& locks,
-           SqliteFence& sqlite, FileLeases& leases, JournalReplay& replay, RecoveredCopies& copies,
-           kj::TaskSet& tasks, bool recoversWork);
+  Recovery(Session& session, Mutations& mutations, KernelCache& kernel, FileTable& files,
+           Locks& locks, SqliteFence& sqlite, FileLeases& leases, JournalReplay& replay,
+           RecoveredCopies& copies, kj::TaskSet& tasks, bool recoversWork);
   KJ_DISALLOW_COPY(Recovery);
 
   void sessionEnded(SessionId session);
   void breakLocks(const FileLock& holder);  // as in schema::Callback
-  kj::Maybe<WorkOrigin> originOfWork(SessionId session, uint64_t sinceMs);
-  // Of what was done since that bootMs. Null: this client does not recover the work of ended sessions.
+  kj::Maybe<OpLog::Replay> replayFor(SessionId session, uint64_t sinceMs);
+  // Of what was queued since that bootMs. Null: this client does not recover the work of ended sessions.
+  OpLog::Replay replayOf(WorkOrigin origin);  // D5
 
   Task<void> keepAllLocally();  // at the end of a revoked machine's mount, which can save nothing
 
@@ -33,14 +34,18 @@ class Recovery {
   struct Unsaved : kj::Refcounted {
     explicit Unsaved(UnsavedFile taken) : file(kj::mv(taken)) {}
     UnsavedFile file;
+    bool needsCopy = false;  // even if it is committed
   };
 
   Task<void> drain(InodeId ino);  // its dirty pages, and the writes that have begun
   Task<void> fence(InodeId ino, bool withJournal);
   UnsavedFile takeUnsaved(File& file, SessionId session);
+  void keepUnfinishedSave(InodeId ino, const EntryName& name, const WorkOrigin& origin);
   Task<void> recover(kj::Own<File> file, kj::Own<Unsaved> work);
+  Task<Errno> inEachSession(kj::Function<kj::Promise<Errno>()> step);  // while sessions cut it off
 
   Session& session_;
+  Mutations& mutations_;
   KernelCache& kernel_;
   FileTable& files_;
   Locks& locks_;

@@ -34,14 +34,18 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
   // As a write would have cleared them, set-id bits that came since must not cover these bytes.
   bool trusted = (file->ownership().mode & ~unsaved.owner.mode & (kSetUid | kSetGid)) != 0;
   auto& attr = now->first;
-  bool exposed = oplog_.leftUnprotected(file->ino()) &&
+  const auto& dropped = oplog_.lastReplay();
+  bool exposed = dropped.unprotected.contains(file->ino()) &&
                  ((attr.mode & ~unsaved.owner.mode & 077) != 0 || attr.uid != unsaved.owner.uid ||
                   attr.gid != unsaved.owner.gid || (attr.xattrs && !unsaved.mayHaveAcl));
-  exposed = exposed || oplog_.leftMisplaced(file->ino());
+  bool isUnremoved = dropped.unremoved.contains(file->ino());
+  exposed = exposed || dropped.misplaced.contains(file->ino()) ||
+            (isUnremoved && file->wasChangedAfterUnlink());
   if (removed || trusted || exposed || last.lockPassed ||
       !unsaved.isUnmodified(file->contents(), attr, last.writer))
     co_return Errno::BUSY;
 
+  if (isUnremoved) file->setLinks(attr.nlink);
   unsaved.origin.sessions.push_back(session_.id());
   leased.beginChange();
   auto err = Errno::OK;
@@ -56,6 +60,19 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
   if (err == Errno::OK)
     KJ_LOG(INFO, "unsynced writes of the ended session are committed", last.path.c_str());
   co_return err;
+}
+
+Task<Errno> JournalReplay::loadCommitted(kj::Own<File> file, UnsavedFile& unsaved) {
+  auto use = co_await leases_.useLease(kj::addRef(*file), false);
+  if (!use.ok()) co_return use.err();
+  auto last = co_await askLastUse(session_, file->ino(), unsaved.origin);
+  if (!file->held()) co_return Errno::IO;
+  if (last.lockPassed || last.writer == schema::Session::Writer::OTHER) co_return Errno::BUSY;
+  unsaved.contents = {};
+  unsaved.contents.map() = file->map();
+  unsaved.contents.publishedPart(file->map().size());
+  unsaved.owner = file->ownership();
+  co_return Errno::OK;
 }
 
 Task<Errno> JournalReplay::repeatChange(LeasedFile& leased, FileChange change) {

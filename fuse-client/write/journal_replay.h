@@ -36,6 +36,9 @@ class JournalReplay {
   // BUSY: others have modified or removed the file, a lock has passed on, or the file is open to
   // more users than the writer had arranged, or still lies where he had taken it from.
   // REQUIRES: the file is recovering(), which keeps other changes out; `unsaved` outlives the task.
+  Task<Errno> loadCommitted(kj::Own<File> file, UnsavedFile& unsaved);
+  // Makes `unsaved` the file as the name server has it. BUSY: others wrote it last, or a lock has
+  // passed on. REQUIRES: the same.
 
  private:
   Task<Errno> repeatChange(LeasedFile& leased, FileChange change);

@@ -313,7 +313,7 @@ TEST(PolicyHistories, J4ARestrictedClientGetsOnlyThePoolsOfItsSubtree) {
     rename.setToName(asBytes("g"));
   });
   request.getCommand().getCredentials().setAcknowledged(true);
-  EXPECT_EQ(session.ask(request).getOutcome().getErr(), Errno::X_DEV);
+  EXPECT_EQ(session.ask(request).getOutcome().getErr(), Errno::CHANGED);  // D5
   c.expectContents(0);
 }
 

@@ -445,6 +445,24 @@ TEST(RecoveryHistories, D5AnUnsentRenameReplacesNothingAndLeavesItsFileBesideThe
     EXPECT_EQ(c.get(c.vfs(0).fsync(c.home, false)), Errno::IO);
     EXPECT_EQ(c.text("f"), changed ? "theirs" : "old");
     EXPECT_EQ(c.text("new") + c.text(c.copyOf("f")), "minemine");
+    EXPECT_EQ(c.write(0, c.get(c.vfs(0).open(c.look("new")->ino, O_RDWR, {}))->handle, "next"),
+              Errno::OK);
+    EXPECT_EQ(c.text(c.copyOf("f")), "mine");
+  }
+}
+
+TEST(RecoveryHistories, D5ADroppedRemovalKeepsWhatWasWrittenBeforeItAndNothingAfter) {
+  for (bool writesAfter : {false, true}) {
+    Returning c;
+    auto file = c.written("f", "old");
+    c.pass(6'000);
+    c.world.network.cut(c.clientName(0), "names");
+    ASSERT_EQ(c.append(file, " closed"), Errno::OK);
+    ASSERT_EQ(c.get(c.vfs(0).unlink(c.home, "f", {})), Errno::OK);
+    if (writesAfter) ASSERT_EQ(c.append(file, " secret"), Errno::OK);
+    c.leave();
+    c.comeBack();
+    EXPECT_EQ(c.text("f"), writesAfter ? "old" : "old closed");
   }
 }
 
