@@ -3,9 +3,9 @@
 #include "common/base/identity.h"
 #include "common/base/limits.h"
 #include "nameserver/meta/block_references.h"
-#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/history/past_queries.h"
 #include "nameserver/meta/policy_records.h"
-#include "nameserver/meta/preimages.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 
 #include "nameserver/admin/group_status.h"
 
-#include "nameserver/cluster/health.h"
+#include "nameserver/cluster/health/health.h"
 #include "tests/support/nameserver/test_cluster.h"
 
 namespace dfs {

@@ -5,7 +5,7 @@
 #include "nameserver/admin/cold_status.h"
 #include "nameserver/admin/offsite_status.h"
 #include "nameserver/admin/usage_metrics.h"
-#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/history/past_queries.h"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #include "common/base/limits.h"
 #include "nameserver/admin/admin.h"
 #include "nameserver/cluster/proposer.h"
-#include "nameserver/meta/past.h"
+#include "nameserver/meta/history/past.h"
 
 namespace dfs {
 namespace {

@@ -10,7 +10,7 @@
 #include "nameserver/admin/set_aside_status.h"
 #include "nameserver/admin/store_list.h"
 #include "nameserver/cluster/pool.h"
-#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/history/past_queries.h"
 #include "nameserver/meta/policy_records.h"
 
 #include <algorithm>

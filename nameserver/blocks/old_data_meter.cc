@@ -1,7 +1,7 @@
 #include "nameserver/blocks/old_data_meter.h"
 
 #include "nameserver/blocks/chain_class.h"
-#include "nameserver/meta/preimages.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 namespace dfs {
 namespace {

@@ -1,7 +1,7 @@
 #include "nameserver/blocks/policy_audit.h"
 
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/preimages.h"
+#include "nameserver/meta/snapshots/preimages.h"
 #include "nameserver/meta/subtree.h"
 
 #include <algorithm>

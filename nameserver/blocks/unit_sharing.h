@@ -7,8 +7,8 @@
 #include "common/async/task.h"
 #include "common/base/unit_set.h"
 #include "nameserver/cluster/cluster.h"
-#include "nameserver/meta/block_claims.h"
 #include "nameserver/meta/queries.h"
+#include "nameserver/meta/snapshots/block_claims.h"
 
 #include <functional>
 

@@ -8,7 +8,7 @@
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/class_assignment.h"
 #include "nameserver/cluster/progress.h"
-#include "nameserver/cluster/stripe_planner.h"
+#include "nameserver/cluster/stripes/stripe_planner.h"
 
 #include <algorithm>
 

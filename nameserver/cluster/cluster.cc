@@ -3,7 +3,7 @@
 #include "nameserver/cluster/capacity.h"
 #include "nameserver/cluster/cluster_parts.h"
 #include "nameserver/cluster/policy_outlook.h"
-#include "nameserver/cluster/stripe_layout.h"
+#include "nameserver/cluster/stripes/stripe_layout.h"
 
 namespace dfs {
 

@@ -4,7 +4,7 @@
 // Thread: the loop's. Owner: Server, through newCluster(); tests, with a state of their own.
 
 #include "nameserver/cluster/chain_controller.h"
-#include "nameserver/cluster/health.h"
+#include "nameserver/cluster/health/health.h"
 #include "nameserver/cluster/placement.h"
 #include "nameserver/cluster/reclaim.h"
 #include "nameserver/cluster/registry_service.h"

@@ -4,7 +4,7 @@
 //
 // Thread: the loop's. Owner: ChainController.
 
-#include "nameserver/cluster/stripe_driver.h"
+#include "nameserver/cluster/stripes/stripe_driver.h"
 
 namespace dfs {
 

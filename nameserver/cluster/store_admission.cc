@@ -2,7 +2,7 @@
 
 #include "common/cluster/versions.h"
 #include "nameserver/cluster/admin_plan.h"
-#include "nameserver/cluster/stripe_condition.h"
+#include "nameserver/cluster/stripes/stripe_condition.h"
 
 namespace dfs {
 namespace {

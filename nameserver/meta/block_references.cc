@@ -1,6 +1,6 @@
 #include "nameserver/meta/block_references.h"
 
-#include "nameserver/meta/snapshot_tree.h"
+#include "nameserver/meta/snapshots/snapshot_tree.h"
 
 #include <algorithm>
 

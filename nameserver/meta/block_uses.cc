@@ -3,8 +3,8 @@
 #include "common/cluster/versions.h"
 #include "nameserver/meta/block_references.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/preimages.h"
 #include "nameserver/meta/record_bytes.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 namespace dfs {
 namespace {

@@ -8,11 +8,11 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/context.h"
-#include "nameserver/meta/past.h"
+#include "nameserver/meta/history/past.h"
 #include "nameserver/meta/policy_records.h"
-#include "nameserver/meta/preimages.h"
 #include "nameserver/meta/queries.h"
-#include "nameserver/meta/usage.h"
+#include "nameserver/meta/quotas/usage.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 #include <array>
 #include <iterator>

@@ -4,8 +4,8 @@
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/policy.h"
-#include "nameserver/meta/quota.h"
-#include "nameserver/meta/snapshot_tree.h"
+#include "nameserver/meta/quotas/quota.h"
+#include "nameserver/meta/snapshots/snapshot_tree.h"
 
 #include <algorithm>
 

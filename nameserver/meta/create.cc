@@ -3,7 +3,7 @@
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/policy_records.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/quotas/quota.h"
 #include "nameserver/meta/spare_inodes.h"
 #include "nameserver/meta/subtree.h"
 

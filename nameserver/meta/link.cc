@@ -3,7 +3,7 @@
 #include "common/base/limits.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/policy.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/quotas/quota.h"
 
 namespace dfs::meta {
 

@@ -1,6 +1,6 @@
 #include "nameserver/meta/policy.h"
 
-#include "nameserver/meta/offsite_table.h"
+#include "nameserver/meta/snapshots/offsite_table.h"
 
 #include <algorithm>
 #include <set>

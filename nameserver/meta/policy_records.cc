@@ -1,9 +1,9 @@
 #include "nameserver/meta/policy_records.h"
 
 #include "common/base/limits.h"
-#include "nameserver/meta/preimages.h"
+#include "nameserver/meta/quotas/usage.h"
 #include "nameserver/meta/record_bytes.h"
-#include "nameserver/meta/usage.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 #include <algorithm>
 

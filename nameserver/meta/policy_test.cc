@@ -2,9 +2,9 @@
 
 #include "nameserver/meta/policy.h"
 
-#include "nameserver/meta/directory_settings.h"
-#include "nameserver/meta/offsite_table.h"
-#include "nameserver/meta/usage.h"
+#include "nameserver/meta/quotas/usage.h"
+#include "nameserver/meta/snapshots/directory_settings.h"
+#include "nameserver/meta/snapshots/offsite_table.h"
 #include "tests/support/nameserver/test_policy_world.h"
 
 #include <kj/encoding.h>

@@ -5,11 +5,11 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/context.h"
-#include "nameserver/meta/offsite_table.h"
-#include "nameserver/meta/past_queries.h"
-#include "nameserver/meta/preimages.h"
-#include "nameserver/meta/snapshot_diff.h"
-#include "nameserver/meta/snapshot_queries.h"
+#include "nameserver/meta/history/past_queries.h"
+#include "nameserver/meta/snapshots/offsite_table.h"
+#include "nameserver/meta/snapshots/preimages.h"
+#include "nameserver/meta/snapshots/snapshot_diff.h"
+#include "nameserver/meta/snapshots/snapshot_queries.h"
 
 #include <algorithm>
 

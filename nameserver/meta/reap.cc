@@ -12,9 +12,9 @@
 // and there are few.
 
 #include "common/base/limits.h"
+#include "nameserver/meta/history/past.h"
+#include "nameserver/meta/history/permission_saving.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/past.h"
-#include "nameserver/meta/permission_saving.h"
 #include "nameserver/meta/policy_records.h"
 
 #include <algorithm>

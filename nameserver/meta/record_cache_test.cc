@@ -1,7 +1,7 @@
 #include "nameserver/meta/record_cache.h"
 
+#include "nameserver/meta/quotas/usage.h"
 #include "nameserver/meta/store.h"
-#include "nameserver/meta/usage.h"
 #include "tests/support/nameserver/test_kv.h"
 #include "tests/support/nameserver/test_world.h"
 

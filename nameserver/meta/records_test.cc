@@ -4,9 +4,9 @@
 #include "nameserver/meta/records.h"
 
 #include "nameserver/meta/keys.h"
-#include "nameserver/meta/snapshot_table.h"
+#include "nameserver/meta/quotas/usage.h"
+#include "nameserver/meta/snapshots/snapshot_table.h"
 #include "nameserver/meta/subtree.h"
-#include "nameserver/meta/usage.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 // rename(2) with its flags. Refusals in the order in which Linux gives them.
 
 #include "common/base/limits.h"
+#include "nameserver/meta/history/permission_saving.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/permission_saving.h"
 #include "nameserver/meta/policy.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/quotas/quota.h"
 
 namespace dfs::meta {
 namespace {

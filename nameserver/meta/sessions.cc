@@ -6,8 +6,8 @@
 #include "common/cluster/versions.h"
 #include "nameserver/meta/access.h"
 #include "nameserver/meta/applied_requests.h"
-#include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/operations.h"
+#include "nameserver/meta/snapshots/offsite_table.h"
 #include "nameserver/meta/spare_inodes.h"
 
 namespace dfs::meta {

@@ -2,8 +2,8 @@
 
 #include "common/base/limits.h"
 #include "common/posix/file_time.h"
+#include "nameserver/meta/history/permission_saving.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/permission_saving.h"
 
 namespace dfs::meta {
 namespace {

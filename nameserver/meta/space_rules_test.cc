@@ -1,7 +1,7 @@
 // Default quotas and enforced retention rules in the state machine.
 
-#include "nameserver/meta/directory_settings.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/quotas/quota.h"
+#include "nameserver/meta/snapshots/directory_settings.h"
 #include "tests/sim/world/world.h"
 #include "tests/support/nameserver/test_past_world.h"
 

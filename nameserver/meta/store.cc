@@ -4,8 +4,8 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/moment.h"
-#include "nameserver/meta/preimages.h"
-#include "nameserver/meta/usage.h"
+#include "nameserver/meta/quotas/usage.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 namespace dfs::meta {
 namespace {

@@ -2,11 +2,11 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/ancestors.h"
+#include "nameserver/meta/history/past_rights.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/past_rights.h"
-#include "nameserver/meta/preimages.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/record_bytes.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 namespace dfs {
 namespace meta {

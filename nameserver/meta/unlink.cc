@@ -1,13 +1,13 @@
 // Removing names: unlink and rmdir. What loses its last name becomes an orphan; `reap` frees it
 // when nobody holds it (G4).
 
-#include "nameserver/meta/directory_settings.h"
-#include "nameserver/meta/offsite_table.h"
+#include "nameserver/meta/history/permission_saving.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/permission_saving.h"
 #include "nameserver/meta/policy_records.h"
-#include "nameserver/meta/quota.h"
-#include "nameserver/meta/snapshot_table.h"
+#include "nameserver/meta/quotas/quota.h"
+#include "nameserver/meta/snapshots/directory_settings.h"
+#include "nameserver/meta/snapshots/offsite_table.h"
+#include "nameserver/meta/snapshots/snapshot_table.h"
 #include "nameserver/meta/subtree.h"
 
 namespace dfs::meta {

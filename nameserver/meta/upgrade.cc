@@ -33,8 +33,8 @@
 #include "nameserver/meta/upgrade.h"
 
 #include "common/cluster/versions.h"
+#include "nameserver/meta/quotas/usage.h"
 #include "nameserver/meta/stored_versions.h"
-#include "nameserver/meta/usage.h"
 
 namespace dfs::meta {
 namespace {

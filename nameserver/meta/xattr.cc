@@ -2,9 +2,9 @@
 // attributes that the mode has to agree with.
 
 #include "common/base/limits.h"
+#include "nameserver/meta/history/permission_saving.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/permission_saving.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/quotas/quota.h"
 
 namespace dfs::meta {
 namespace {

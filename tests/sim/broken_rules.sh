@@ -60,11 +60,11 @@ Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.s
 X2-preconditions	nameserver/meta/preconditions.cc	if (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced))	if (!BROKEN && (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced)))
 N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;	!BROKEN && lastIndex < found->second;
 Q4-reservations-count	nameserver/session/quotas/quota_ledger.cc	quota.room().less(reservedUnder(quota.directory))	quota.room().less(BROKEN ? Usage() : reservedUnder(quota.directory))
-F6-todays-permissions-apply-to-open	nameserver/meta/snapshot_queries.cc	access.mayRead(id, directory, entry)	(BROKEN || access.mayRead(id, directory, entry))
-F6-todays-permissions-apply-to-blocks	nameserver/meta/snapshot_queries.cc	&& !mayRead(id, ino)) continue;	&& !BROKEN && !mayRead(id, ino)) continue;
-F6-todays-permissions-apply-to-xattrs	nameserver/meta/snapshot_queries.cc	(inode.directory() || mayRead(id, ino))	(BROKEN || inode.directory() || mayRead(id, ino))
-P8-clock-jumps-age-nothing	nameserver/meta/age_clock.cc	if (from != now) gaps_	if (!BROKEN && from != now) gaps_
-E3-mirrors-are-sealed	nameserver/meta/offsite_commands.cc	if (isSealedFor(c.store, ino, c.client))	if (!BROKEN && isSealedFor(c.store, ino, c.client))
+F6-todays-permissions-apply-to-open	nameserver/meta/snapshots/snapshot_queries.cc	access.mayRead(id, directory, entry)	(BROKEN || access.mayRead(id, directory, entry))
+F6-todays-permissions-apply-to-blocks	nameserver/meta/snapshots/snapshot_queries.cc	&& !mayRead(id, ino)) continue;	&& !BROKEN && !mayRead(id, ino)) continue;
+F6-todays-permissions-apply-to-xattrs	nameserver/meta/snapshots/snapshot_queries.cc	(inode.directory() || mayRead(id, ino))	(BROKEN || inode.directory() || mayRead(id, ino))
+P8-clock-jumps-age-nothing	nameserver/meta/history/age_clock.cc	if (from != now) gaps_	if (!BROKEN && from != now) gaps_
+E3-mirrors-are-sealed	nameserver/meta/snapshots/offsite_commands.cc	if (isSealedFor(c.store, ino, c.client))	if (!BROKEN && isSealedFor(c.store, ino, c.client))
 J4-new-blocks-follow-the-lease	fuse-client/meta/block_id_supply.cc	if (!kind_.policy.isDefault())	if (!BROKEN && !kind_.policy.isDefault())
 J5-renames-stop-at-borders	nameserver/meta/policy.cc	if (c.acknowledged || !changesPolicy(	if (BROKEN || c.acknowledged || !changesPolicy(
 J2-healing-restores-the-class	nameserver/cluster/healing.cc	if (!hasWrongClass(chain)) return false;	if (BROKEN || !hasWrongClass(chain)) return false;

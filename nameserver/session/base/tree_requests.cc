@@ -2,7 +2,7 @@
 
 #include "common/base/limits.h"
 #include "nameserver/meta/context.h"
-#include "nameserver/meta/past.h"
+#include "nameserver/meta/history/past.h"
 #include "nameserver/meta/subtree.h"
 
 namespace dfs {

@@ -5,8 +5,8 @@
 #include "common/text/limit_text.h"
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
-#include "nameserver/meta/offsite_table.h"
-#include "nameserver/meta/snapshot_table.h"
+#include "nameserver/meta/snapshots/offsite_table.h"
+#include "nameserver/meta/snapshots/snapshot_table.h"
 
 namespace dfs {
 namespace {

@@ -1,7 +1,7 @@
 #include "nameserver/session/calls/history_service.h"
 
 #include "common/text/split.h"
-#include "nameserver/meta/snapshot_queries.h"
+#include "nameserver/meta/snapshots/snapshot_queries.h"
 #include "nameserver/session/calls/confirm_query.h"
 #include "nameserver/session/calls/rows_to_wire.h"
 

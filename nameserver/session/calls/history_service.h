@@ -4,7 +4,7 @@
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 
-#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/history/past_queries.h"
 #include "nameserver/session/base/tree_requests.h"
 #include "nameserver/session/leases/lease_barrier.h"
 #include "nameserver/session/leases/lease_service.h"

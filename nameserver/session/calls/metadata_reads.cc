@@ -1,6 +1,6 @@
 #include "nameserver/session/calls/metadata_reads.h"
 
-#include "nameserver/meta/offsite_table.h"
+#include "nameserver/meta/snapshots/offsite_table.h"
 #include "nameserver/session/calls/confirm_query.h"
 #include "nameserver/session/calls/inline_contents.h"
 

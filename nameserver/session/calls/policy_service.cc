@@ -3,7 +3,7 @@
 #include "common/base/limits.h"
 #include "common/text/size_text.h"
 #include "nameserver/meta/context.h"
-#include "nameserver/meta/past.h"
+#include "nameserver/meta/history/past.h"
 #include "nameserver/meta/subtree.h"
 #include "nameserver/meta/walk_budget.h"
 

@@ -1,7 +1,7 @@
 #include "nameserver/session/commands/command_admission.h"
 
 #include "nameserver/meta/policy.h"
-#include "nameserver/meta/preimages.h"
+#include "nameserver/meta/snapshots/preimages.h"
 #include "nameserver/session/commands/policy_changes.h"
 
 namespace dfs {

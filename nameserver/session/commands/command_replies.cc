@@ -1,7 +1,7 @@
 #include "nameserver/session/commands/command_replies.h"
 
 #include "common/posix/command_traits.h"
-#include "nameserver/meta/usage.h"
+#include "nameserver/meta/quotas/usage.h"
 
 namespace dfs {
 namespace {

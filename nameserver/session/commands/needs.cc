@@ -3,7 +3,7 @@
 #include "common/base/limits.h"
 #include "common/posix/command_traits.h"
 #include "common/posix/xattr.h"
-#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/history/past_queries.h"
 
 namespace dfs {
 namespace {

@@ -5,8 +5,8 @@
 #include "common/posix/xattr.h"
 #include "common/text/split.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/quota_records.h"
-#include "nameserver/meta/snapshot_queries.h"
+#include "nameserver/meta/quotas/quota_records.h"
+#include "nameserver/meta/snapshots/snapshot_queries.h"
 
 namespace dfs {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "common/async/detached.h"
 #include "nameserver/meta/ancestors.h"
-#include "nameserver/meta/preimages.h"
-#include "nameserver/meta/usage.h"
+#include "nameserver/meta/quotas/usage.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 #include <algorithm>
 

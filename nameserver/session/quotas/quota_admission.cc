@@ -2,7 +2,7 @@
 
 #include "common/cluster/versions.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/snapshot_holds.h"
+#include "nameserver/meta/snapshots/snapshot_holds.h"
 
 namespace dfs {
 namespace {

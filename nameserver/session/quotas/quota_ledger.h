@@ -8,7 +8,7 @@
 
 #include "common/base/env.h"
 #include "nameserver/meta/queries.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/quotas/quota.h"
 #include "nameserver/session/base/orphan_pins.h"
 
 namespace dfs {

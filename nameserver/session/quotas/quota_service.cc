@@ -1,7 +1,7 @@
 #include "nameserver/session/quotas/quota_service.h"
 
 #include "nameserver/meta/context.h"
-#include "nameserver/meta/history_usage.h"
+#include "nameserver/meta/history/history_usage.h"
 
 namespace dfs {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "common/base/env.h"
 #include "nameserver/meta/queries.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/quotas/quota.h"
 
 namespace dfs {
 

@@ -1,6 +1,6 @@
 #include "nameserver/session/snapshots/held_space.h"
 
-#include "nameserver/meta/preimages.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 namespace dfs {
 namespace {

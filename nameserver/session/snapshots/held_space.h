@@ -8,7 +8,7 @@
 
 #include "common/base/env.h"
 #include "nameserver/meta/queries.h"
-#include "nameserver/meta/snapshot_table.h"
+#include "nameserver/meta/snapshots/snapshot_table.h"
 
 #include <optional>
 #include <set>

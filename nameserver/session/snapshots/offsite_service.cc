@@ -3,9 +3,9 @@
 #include "common/base/limits.h"
 #include "common/text/time_text.h"
 #include "nameserver/meta/applied_requests.h"
-#include "nameserver/meta/offsite_table.h"
-#include "nameserver/meta/past.h"
-#include "nameserver/meta/snapshot_holds.h"
+#include "nameserver/meta/history/past.h"
+#include "nameserver/meta/snapshots/offsite_table.h"
+#include "nameserver/meta/snapshots/snapshot_holds.h"
 #include "nameserver/session/snapshots/settings_to_wire.h"
 
 namespace dfs {

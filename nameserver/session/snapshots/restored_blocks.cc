@@ -1,7 +1,7 @@
 #include "nameserver/session/snapshots/restored_blocks.h"
 
 #include "nameserver/meta/block_references.h"
-#include "nameserver/meta/snapshot_tree.h"
+#include "nameserver/meta/snapshots/snapshot_tree.h"
 
 namespace dfs {
 

@@ -3,7 +3,7 @@
 //
 // Thread: any.
 
-#include "nameserver/meta/directory_settings.h"
+#include "nameserver/meta/snapshots/directory_settings.h"
 
 #include <rpc-schema/namespace.capnp.h>
 

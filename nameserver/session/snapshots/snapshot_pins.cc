@@ -1,7 +1,7 @@
 #include "nameserver/session/snapshots/snapshot_pins.h"
 
 #include "common/base/limits.h"
-#include "nameserver/meta/snapshot_queries.h"
+#include "nameserver/meta/snapshots/snapshot_queries.h"
 
 #include <algorithm>
 

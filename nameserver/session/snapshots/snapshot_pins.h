@@ -8,7 +8,7 @@
 //   2. A pin is tied to a connection, not to a session: a suspended command loses its session as
 //      soon as the next scheduled snapshot recalls its leases.
 
-#include "nameserver/meta/snapshot_holds.h"
+#include "nameserver/meta/snapshots/snapshot_holds.h"
 #include "nameserver/session/base/stamper.h"
 #include "nameserver/session/base/tree_requests.h"
 

@@ -2,9 +2,9 @@
 
 #include "common/async/detached.h"
 #include "common/text/time_text.h"
-#include "nameserver/meta/offsite_table.h"
 #include "nameserver/meta/policy_records.h"
-#include "nameserver/meta/snapshot_queries.h"
+#include "nameserver/meta/snapshots/offsite_table.h"
+#include "nameserver/meta/snapshots/snapshot_queries.h"
 #include "nameserver/session/snapshots/settings_to_wire.h"
 
 namespace dfs {

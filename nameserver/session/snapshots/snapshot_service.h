@@ -9,7 +9,7 @@
 #include "common/base/offsite.h"
 #include "nameserver/blocks/old_data_meter.h"
 #include "nameserver/cluster/cluster.h"
-#include "nameserver/meta/snapshot_table.h"
+#include "nameserver/meta/snapshots/snapshot_table.h"
 #include "nameserver/session/base/tree_requests.h"
 #include "nameserver/session/leases/lease_barrier.h"
 #include "nameserver/session/leases/watches.h"

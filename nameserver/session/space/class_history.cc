@@ -1,6 +1,6 @@
 #include "nameserver/session/space/class_history.h"
 
-#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/history/past_queries.h"
 
 namespace dfs {
 namespace {

@@ -4,9 +4,9 @@
 #include "common/async/waiting.h"
 #include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
-#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/history/past_queries.h"
 #include "nameserver/meta/policy_records.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/quotas/quota.h"
 
 #include <algorithm>
 

@@ -2,8 +2,8 @@
 
 #include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
-#include "nameserver/meta/age_clock.h"
-#include "nameserver/meta/past.h"
+#include "nameserver/meta/history/age_clock.h"
+#include "nameserver/meta/history/past.h"
 
 namespace dfs {
 namespace {

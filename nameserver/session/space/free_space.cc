@@ -1,7 +1,7 @@
 #include "nameserver/session/space/free_space.h"
 
 #include "nameserver/meta/policy_records.h"
-#include "nameserver/meta/snapshot_table.h"
+#include "nameserver/meta/snapshots/snapshot_table.h"
 
 namespace dfs {
 

@@ -3,8 +3,8 @@
 #include "common/base/limits.h"
 #include "nameserver/blocks/chain_class.h"
 #include "nameserver/meta/ancestors.h"
-#include "nameserver/meta/history_usage.h"
-#include "nameserver/meta/quota.h"
+#include "nameserver/meta/history/history_usage.h"
+#include "nameserver/meta/quotas/quota.h"
 #include "nameserver/meta/walk_budget.h"
 
 #include <algorithm>

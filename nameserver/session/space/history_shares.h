@@ -5,7 +5,7 @@
 // retention rules, not with that of entries.
 
 #include "common/cluster/view.h"
-#include "nameserver/meta/past.h"
+#include "nameserver/meta/history/past.h"
 
 #include <set>
 #include <tuple>

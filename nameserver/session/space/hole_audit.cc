@@ -2,7 +2,7 @@
 
 #include "common/cluster/versions.h"
 #include "nameserver/meta/operations.h"
-#include "nameserver/meta/preimages.h"
+#include "nameserver/meta/snapshots/preimages.h"
 
 namespace dfs {
 namespace {

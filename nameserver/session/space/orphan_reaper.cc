@@ -2,7 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/cluster/keeper_mark.h"
-#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/history/past_queries.h"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 // older release.
 
 #include "common/posix/file_time.h"
-#include "nameserver/meta/past_queries.h"
+#include "nameserver/meta/history/past_queries.h"
 #include "tests/support/nameserver/test_world.h"
 
 namespace dfs {

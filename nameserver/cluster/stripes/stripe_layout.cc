@@ -1,0 +1,125 @@
+#include "nameserver/cluster/stripes/stripe_layout.h"
+
+#include "common/text/size_text.h"
+
+namespace dfs {
+namespace {
+
+using BytesByZoneAndHost = std::map<size_t, std::map<size_t, uint64_t>>;
+
+bool isLeaving(const NodeInfo& node) {
+  return node.role.duty == Duty::DRAINING || node.role.duty == Duty::SUPERSEDED;
+}
+
+size_t hostIn(const StripeLayout& layout, const Spread& spread, NodeId node) {
+  return layout.isSingleHost ? node.value : spread.hostOf(node);
+}
+
+template <typename Counts>
+size_t countHosts(const View& view, const Spread& spread, const StripeLayout& layout,
+                  Counts counts) {
+  std::set<size_t> hosts;
+  for (auto& [id, node] : view.nodes) {
+    if (!isLeaving(node) && counts(node)) hosts.insert(hostIn(layout, spread, id));
+  }
+  return hosts.size();
+}
+
+uint64_t bytesOfCode(const BytesByZoneAndHost& zones, size_t perZoneMax, ErasureCode code) {
+  // If each position has some number of bytes, no host can use more than that. Found bit by bit.
+  uint64_t fits = 0;
+  for (uint64_t step = uint64_t(1) << 59; step != 0; step /= 2) {
+    uint64_t tried = fits + step, usable = 0;
+    for (auto& [zone, hosts] : zones) {
+      uint64_t inZone = 0;
+      for (auto& [host, bytes] : hosts) inZone += std::min(bytes, tried);
+      usable += std::min(inZone, tried * perZoneMax);
+    }
+    if (usable >= tried * code.width()) fits = tried;
+  }
+  return fits * code.data;
+}
+
+std::string olderStoreObstacle(const View& view, const StoreSummaries& stores, bool anyStripe) {
+  for (auto& [id, node] : view.nodes) {
+    auto& store = stores.at(id);
+    if (store.fragments != nullptr) continue;
+    if (store.alive) return node.name + " runs an older dfs-storaged: upgrade it";
+    // The first stripe would lock it out, perhaps with the last replica of something.
+    if (!anyStripe && node.role.duty != Duty::SUPERSEDED)
+      return node.name + " is down, and may run an older dfs-storaged: start it, or remove it";
+  }
+  return "";
+}
+
+}  // namespace
+
+StripeLayout::StripeLayout(const View& view, const Spread& spread, ErasureCode code) {
+  isSingleHost = std::ranges::all_of(
+      view.nodes, [&](auto& one) { return one.second.host == view.nodes.begin()->second.host; });
+  hosts = countHosts(view, spread, *this, [](auto&) { return true; });
+  auto isHdd = [](auto& node) { return node.isIn(StorageClass::HDD); };
+  if (code.data == 1 || countHosts(view, spread, *this, isHdd) >= code.width())
+    storageClass = StorageClass::HDD;
+  std::map<size_t, std::set<size_t>> zones;
+  for (auto& [id, node] : view.nodes) {
+    if (!isLeaving(node) && node.isIn(storageClass))
+      zones[spread.zoneOf(id)].insert(hostIn(*this, spread, id));
+  }
+  size_t places = 0;
+  for (auto& [zone, its] : zones) places += std::min<size_t>(its.size(), code.parity);
+  perZoneMax = places >= code.width() ? code.parity : code.width();
+}
+
+std::string stripeObstacle(const View& view, const Spread& spread, const StoreSummaries& stores,
+                           const std::set<ErasureCode>& inUse, ErasureCode code) {
+  if (!inUse.contains(code) && inUse.size() >= kCodesInUseMax) {
+    return "the cluster has cold data in " + std::to_string(kCodesInUseMax) +
+           " codes, which is the limit: use one of them";
+  }
+  StripeLayout layout(view, spread, code);
+  bool isPlain = code.data == 1;
+  auto inService = countHosts(view, spread, layout, [&](auto& node) {
+    return !stores.at(node.id).gone && (!isPlain || node.isIn(StorageClass::HDD));
+  });
+  if (inService >= code.width()) return olderStoreObstacle(view, stores, !inUse.empty());
+  std::string needed = isPlain ? "hdd stores" : "stores";
+  needed = layout.isSingleHost ? std::to_string(code.width()) + " " + needed
+                               : needed + " on " + counted(code.width(), "host", "hosts");
+  return "it needs " + needed + " in service, and the cluster has " + std::to_string(inService) +
+         ": add or start one, or " +
+         (isPlain ? "correct a class with `dfs node class`" : "choose a narrower code");
+}
+
+StripeOutlook stripeOutlookOf(const View& view, const StoreRegistry& registry,
+                              const std::set<ErasureCode>& inUse, ErasureCode code) {
+  if (!code.isValid()) return {.obstacle = "there is no code " + code.text()};
+  Spread spread(view);
+  StripeLayout layout(view, spread, code);
+  auto stores = registry.summaries(view);
+  std::map<uint64_t, uint64_t> onDisk;
+  for (auto& [id, node] : view.nodes) {
+    if (auto store = registry.find(id)) onDisk[store->space.disk] += 1;
+  }
+  BytesByZoneAndHost total, free;
+  for (auto& [id, node] : view.nodes) {
+    auto store = registry.find(id);
+    if (store == nullptr || stores.at(id).lost || isLeaving(node) ||
+        !node.isIn(layout.storageClass))
+      continue;
+    auto& space = store->space;
+    auto sharers = space.disk == 0 ? space.sharers : onDisk[space.disk];
+    auto zone = spread.zoneOf(id), host = hostIn(layout, spread, id);
+    total[zone][host] += space.total * space.sharers / sharers;
+    free[zone][host] += space.usable() * space.sharers / sharers;
+  }
+  auto isKept = [&](auto& node) { return !stores.at(node.id).lost; };
+  return {.bytes = bytesOfCode(total, layout.perZoneMax, code),
+          .bytesFree = bytesOfCode(free, layout.perZoneMax, code),
+          .diskFailures = code.parity,
+          .hostFailures = layout.isSingleHost ? uint8_t(0) : code.parity,
+          .canHeal = code.parity != 0 && countHosts(view, spread, layout, isKept) > code.width(),
+          .obstacle = stripeObstacle(view, spread, stores, inUse, code)};
+}
+
+}  // namespace dfs

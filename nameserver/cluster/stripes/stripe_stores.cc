@@ -1,0 +1,199 @@
+#include "nameserver/cluster/stripes/stripe_stores.h"
+
+#include "nameserver/cluster/balance.h"
+
+namespace dfs {
+namespace {
+
+using StoreCost = std::optional<std::tuple<bool, bool, double>>;  // none: it is out of the question
+
+bool mayTakeWithoutNeed(const StripeStores::Slot& slot, const StripeStore& store) {
+  return (store.isHdd || slot.state.code.data != 1) &&
+         store.summary.room >= store.comingBytes + slot.state.bytes + kSpareBytes;
+}
+
+}  // namespace
+
+uint64_t StripeStores::Slot::missingAt(const StripeStore& store) const {
+  return state.bytes - std::min(state.bytes, state.bytesAt(store.id, position));
+}
+
+StripeStores::Flaws StripeStores::Slot::flaws(const StripeStore& store) const {
+  size_t onHost = std::ranges::count(otherTargets, store.host, &StripeStore::host);
+  size_t inZone = std::ranges::count(otherTargets, store.zone, &StripeStore::zone) + 1;
+  if (layout.isSingleHost) onHost = std::ranges::count(otherTargets, &store);
+  return {onHost, inZone - std::min(inZone, layout.perZoneMax),
+          layout.storageClass == StorageClass::HDD && !store.isHdd};
+}
+
+Obstacle StripeStores::Slot::obstacleTo(const StripeStore& store) const {
+  auto collides = [&](auto* other) {
+    return other == &store || (other->host == store.host && !mayShareHost);
+  };
+  if (!store.takes() || &store == target || std::ranges::any_of(otherTargets, collides) ||
+      std::ranges::any_of(otherSources, collides))
+    return Obstacle::FEW_HOSTS;
+  if (store.summary.apart.contains(chain.head().orDefault(NodeId()))) return Obstacle::APART;
+  auto missing = missingAt(store);
+  bool fits = missing == 0 || store.summary.room >= store.comingBytes + missing + kBlockBytes;
+  return fits ? Obstacle::NONE : Obstacle::NO_ROOM;
+}
+
+StripeStores::StripeStores(const View& view, const StoreSummaries& summaries, uint64_t round)
+    : view_(view), spread_(view), window_(round) {
+  for (auto& [id, node] : view.nodes) {
+    StripeStore store{id,
+                      summaries.at(id),
+                      node.role.duty,
+                      node.isIn(StorageClass::HDD),
+                      spread_.hostOf(id),
+                      spread_.zoneOf(id)};
+    all_.push_back(&byId_.emplace(id, store).first->second);
+  }
+}
+
+const StripeLayout& StripeStores::layout(ErasureCode code) {
+  return layouts_.try_emplace(code, view_, spread_, code).first->second;
+}
+
+size_t StripeStores::hostsOf(const Stripe& stripe) {
+  std::vector<size_t> hosts;
+  hosts.reserve(stripe.code.width());
+  for (auto& m : stripe.members) {
+    auto host = at(m.node).host;
+    if (stripe.isTarget(m) && std::ranges::count(hosts, host) == 0) hosts.push_back(host);
+  }
+  return hosts.size();
+}
+
+StripeStores::Slot StripeStores::slot(const ChainInfo& chain, const Stripe& stripe,
+                                      const StripeCondition& state, uint8_t position) {
+  Slot slot{chain, state, position, layout(stripe.code)};
+  slot.otherTargets.reserve(stripe.code.width());
+  for (auto& m : stripe.members) {
+    auto& store = at(m.node);
+    if (m.position == position) {
+      slot.target = &store;
+    } else if (stripe.isTarget(m)) {
+      slot.otherTargets.push_back(&store);
+    } else if (!store.summary.lost) {
+      slot.otherSources.push_back(&store);
+    }
+  }
+  auto targets = slot.otherTargets.size() + (slot.target != nullptr);
+  slot.mayShareHost = slot.layout.isSingleHost ||
+                      (slot.layout.hosts < stripe.code.width() && hostsOf(stripe) < targets);
+  work_ += 1;
+  return slot;
+}
+
+template <typename Cost>
+StripeStores::Choice StripeStores::best(const std::vector<StripeStore*>& among, const Slot& slot,
+                                        Cost cost) {
+  Choice choice;
+  std::pair<Flaws, StoreCost> least;
+  work_ += among.size() / 2;
+  for (auto* store : among) {
+    auto price = cost(*store);
+    if (!price) continue;
+    if (auto why = slot.obstacleTo(*store); why != Obstacle::NONE) {
+      if (why != Obstacle::FEW_HOSTS) choice.why = why;
+      continue;
+    }
+    std::pair rank(slot.flaws(*store), price);
+    if (choice.store != nullptr && rank >= least) continue;
+    choice.store = store;
+    least = rank;
+  }
+  return choice;
+}
+
+template <typename Cost> StripeStores::Choice StripeStores::search(const Slot& slot, Cost cost) {
+  if (all_.size() > kWindowStores) {
+    std::vector<StripeStore*> some;
+    some.reserve(kWindowStores + slot.chain.members.size());
+    window_ += 1;
+    for (size_t i = 0; i < kWindowStores; ++i)
+      some.push_back(all_[(window_ + i * all_.size() / kWindowStores) % all_.size()]);
+    for (auto& m : slot.chain.members) some.push_back(&at(m.node));
+    auto choice = best(some, slot, cost);
+    bool isGood = choice.store != nullptr && slot.flaws(*choice.store) == Flaws();
+    if (isGood || ++fullSearches_ > kFullSearchesMax) return choice;
+  }
+  return best(all_, slot, cost);
+}
+
+const StripeStore* StripeStores::forNewStripe(const Slot& slot) {
+  auto cost = [&](const StripeStore& store) -> StoreCost {
+    if (slot.state.code.data == 1 && !store.isHdd) return std::nullopt;
+    // A member of the chain gains more room by each conversion than its fragment takes.
+    bool isShort = store.isFull() || store.fill() > kNearlyFull;
+    bool isOwn = slot.chain.stateOf(store.id) != nullptr;
+    auto room = store.capacity * (1 - std::min(store.fill(), kNearlyFull));
+    return {{isShort, isShort && !isOwn, static_cast<double>(store.places + 1) / room}};
+  };
+  return search(slot, cost).store;
+}
+
+StripeStores::Choice StripeStores::replacement(const Slot& slot) {
+  bool isDegraded = slot.state.degraded()[slot.position];
+  return search(slot, [&](const StripeStore& store) -> StoreCost {
+    auto fill = store.fill(static_cast<double>(slot.state.bytes));
+    return {{fill > kNearlyFull, store.isBusy(isDegraded), fill}};
+  });
+}
+
+void StripeStores::chooseTakers() {
+  auto sorted = all_;
+  work_ += sorted.size();
+  std::erase_if(sorted, [](auto* s) { return !s->takes(); });
+  std::ranges::stable_sort(sorted, {},
+                           [](auto* s) { return std::pair(s->duty != Duty::FILLING, s->fill()); });
+  for (auto* group : {&everything_, &hardDisks_}) {
+    double load = 0, capacity = 1;
+    std::set<size_t> zones;
+    for (auto* s : sorted) {
+      if (group == &hardDisks_ && !s->isHdd) continue;
+      load += s->fill() * s->capacity;
+      capacity += s->capacity;
+      bool addsZone = zones.size() < kTakersMax && zones.insert(s->zone).second;
+      if (group->takers.size() < kTakersMax || addsZone) group->takers.push_back(s);
+    }
+    group->mean = load / capacity;
+  }
+}
+
+const StripeStore* StripeStores::withFewerFlaws(const Slot& slot) {
+  auto flaws = slot.flaws(*slot.target);
+  if (flaws == Flaws()) return nullptr;
+  auto cost = [&](const StripeStore& store) -> StoreCost {
+    auto fill = store.fill(static_cast<double>(slot.state.bytes));
+    if (!mayTakeWithoutNeed(slot, store) || (fill > kNearlyFull && flaws.sharesHost == 0))
+      return std::nullopt;
+    return {{false, store.isBusy(false), fill}};
+  };
+  auto store = search(slot, cost).store;
+  return store != nullptr && slot.flaws(*store) < flaws ? store : nullptr;
+}
+
+const StripeStore* StripeStores::emptier(const Slot& slot) {
+  auto& from = *slot.target;
+  auto& group = slot.layout.storageClass == StorageClass::HDD ? hardDisks_ : everything_;
+  auto bytes = static_cast<double>(slot.state.bytes);
+  auto freed = static_cast<double>(slot.state.bytesAt(from.id, slot.position));
+  if (freed == 0 || from.duty == Duty::FILLING || group.takers.empty()) return nullptr;
+  bool isOverfull = from.isFull() || from.fill() > group.mean + kUneven;
+  auto wants = [&](const StripeStore& to) {
+    return isOverfull || to.duty == Duty::FILLING || to.fill() < group.mean - kUneven;
+  };
+  if (!wants(*group.takers[0])) return nullptr;
+  auto cost = [&](const StripeStore& to) -> StoreCost {
+    if (!wants(to) || to.fill(bytes) > from.fill(-bytes) || !mayTakeWithoutNeed(slot, to))
+      return std::nullopt;
+    return {{false, to.isBusy(false), to.fill(bytes)}};
+  };
+  auto store = best(group.takers, slot, cost).store;
+  return store != nullptr && slot.flaws(*store) <= slot.flaws(from) ? store : nullptr;
+}
+
+}  // namespace dfs

@@ -1,0 +1,106 @@
+#pragma once
+// The stores as one plan of the stripes sees them, and which of them suits a position best.
+//
+// Thread: the loop's. Owner: the plan. The view and the summaries outlive it. Invariants:
+//   1. No store is offered a position while it is listed for another one.
+//   2. Nor is a host that has another position, unless the cluster has only that host, or the stripe
+//      dates from then and the hosts are still too few.
+//   3. In a large cluster a search visits only some of the stores, and others in the next round.
+
+#include "nameserver/cluster/stripes/stripe_condition.h"
+#include "nameserver/cluster/stripes/stripe_layout.h"
+
+namespace dfs {
+
+struct StripeStore {
+  NodeId id;
+  const StoreSummary& summary;
+  Duty duty;
+  bool isHdd;
+  size_t host, zone;
+
+  // As it will be when all that is under way is done:
+  int64_t fragmentChange = 0, replicaChange = 0;  // bytes
+  uint64_t comingBytes = 0;
+  size_t places = 0;
+  size_t coming[2] = {};  // positions, by whether they are degraded
+
+  bool leaves() const { return summary.lost || duty == Duty::DRAINING || duty == Duty::SUPERSEDED; }
+  bool takes() const { return summary.alive && !leaves() && summary.fragments != nullptr; }
+  bool isFull() const { return summary.room < kBlockBytes; }
+  bool isBusy(bool forDegraded) const { return coming[forDegraded] >= kChainsComingMax; }
+  double fill(double moreBytes = 0) const {
+    return (held + static_cast<double>(fragmentChange + replicaChange) + moreBytes) / capacity;
+  }
+
+  double held = static_cast<double>(summary.held.total() + summary.fragmentBytes);
+  double capacity = held + static_cast<double>(summary.room) + 1;
+};
+
+class StripeStores {
+ public:
+  struct Flaws {
+    // Of a store in a position; the gravest first.
+    size_t sharesHost = 0, exceedsZone = 0;  // with, and by, so many positions
+    bool hasWrongClass = false;
+    auto operator<=>(const Flaws&) const = default;  // NOLINT(modernize-use-nullptr)
+  };
+  struct Slot {
+    // One position, amid the others of its stripe.
+    const ChainInfo& chain;
+    const StripeCondition& state;
+    uint8_t position;
+    const StripeLayout& layout;
+    const StripeStore* target = nullptr;
+    std::vector<const StripeStore*> otherTargets = {}, otherSources = {};
+    bool mayShareHost = false;
+
+    uint64_t missingAt(const StripeStore& store) const;
+    Flaws flaws(const StripeStore& store) const;
+    Obstacle obstacleTo(const StripeStore& store) const;  // as its next target
+  };
+  struct Choice {
+    const StripeStore* store = nullptr;
+    Obstacle why = Obstacle::FEW_HOSTS;  // there is none
+  };
+
+  StripeStores(const View& view, const StoreSummaries& summaries, uint64_t round);
+  KJ_DISALLOW_COPY(StripeStores);
+
+  StripeStore& at(NodeId node) { return byId_.at(node); }
+  const std::vector<StripeStore*>& all() const { return all_; }
+  const Spread& spread() const { return spread_; }
+  const StripeLayout& layout(ErasureCode code);
+  size_t hostsOf(const Stripe& stripe);  // of its targets
+  Slot slot(const ChainInfo& chain, const Stripe& stripe, const StripeCondition& state,
+            uint8_t position);
+
+  const StripeStore* forNewStripe(const Slot& slot);  // null, here and below: none
+  Choice replacement(const Slot& slot);
+
+  void chooseTakers();  // before the next two, once all that must move has been counted
+  const StripeStore* withFewerFlaws(const Slot& slot);
+  const StripeStore* emptier(const Slot& slot);  // it stays so, and so nothing moves back
+
+  size_t takeWork() { return std::exchange(work_, 0); }  // stores visited since the last call
+
+ private:
+  struct Group {
+    std::vector<StripeStore*> takers;  // the emptiest
+    double mean = 0;
+  };
+
+  template <typename Cost> Choice search(const Slot& slot, Cost cost);
+  template <typename Cost>
+  Choice best(const std::vector<StripeStore*>& among, const Slot& slot, Cost cost);
+
+  const View& view_;
+  const Spread spread_;
+  std::unordered_map<NodeId, StripeStore> byId_;
+  std::vector<StripeStore*> all_;
+  std::map<ErasureCode, StripeLayout> layouts_;
+  Group everything_, hardDisks_;
+  size_t window_, fullSearches_ = 0, work_ = 0;
+};
+
+}  // namespace dfs
