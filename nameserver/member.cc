@@ -25,7 +25,7 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
                kj::mv(upgrade)),
       blocks(env, kv, *cluster, sessions.tails(), sessions.holes(), sessions.policyAudit(),
              sessions.coldSelector()),
-      backups(env, kv, *cluster, options.backups,
+      backups(env, kv, *cluster, *cluster, *cluster, options.backups,
               {[this]() { return sessions.reaper().awaitsBackup(); },
                [this](uint64_t index) { sessions.reaper().backedUp(index); }}),
       admin(env, kv, queries, replicator, *cluster, sessions, blocks, backups,

@@ -88,7 +88,7 @@ std::vector<std::string> addressesForJoining(const GroupFacts& group) {
 
 }  // namespace
 
-Machines::Machines(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+Machines::Machines(Env& env, Queries& queries, Replicator& replicator, Fences& cluster,
                    Sessions& sessions, RosterSync& rosterSync, Group group)
     : env_(env),
       queries_(queries),

@@ -43,7 +43,7 @@ class Machines {
     std::function<kj::Promise<GroupAnswer>(MemberId, bool planOnly)> remove;
   };
 
-  Machines(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster, Sessions& sessions,
+  Machines(Env& env, Queries& queries, Replicator& replicator, Fences& cluster, Sessions& sessions,
            RosterSync& rosterSync, Group group);
   ~Machines() noexcept(false);
   KJ_DISALLOW_COPY(Machines);
@@ -84,7 +84,7 @@ class Machines {
   Env& env_;
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  Fences& cluster_;
   Sessions& sessions_;
   RosterSync& rosterSync_;
   const Group group_;

@@ -9,6 +9,7 @@
 #include "nameserver/admin/group_status.h"
 #include "nameserver/backup/backups.h"
 #include "nameserver/blocks/block_scan.h"
+#include "nameserver/cluster/cluster.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 #include "nameserver/session/sessions.h"

@@ -8,7 +8,7 @@
 
 namespace dfs {
 
-std::vector<status::ClassSpace> describeClasses(Cluster& cluster, Queries& queries,
+std::vector<status::ClassSpace> describeClasses(Placement& cluster, Queries& queries,
                                                 const OldDataMeter& meter, const Space& whole) {
   auto store = queries.store();
   auto policies = meta::policiesInUse(store);

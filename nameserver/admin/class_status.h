@@ -6,12 +6,12 @@
 #include "common/program/metrics.h"
 #include "common/status/cluster.h"
 #include "nameserver/blocks/old_data_meter.h"
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 #include "nameserver/session/sessions.h"
 
 namespace dfs {
 
-std::vector<status::ClassSpace> describeClasses(Cluster& cluster, Queries& queries,
+std::vector<status::ClassSpace> describeClasses(Placement& cluster, Queries& queries,
                                                 const OldDataMeter& meter, const Space& whole);
 // whole: the space of the default policy.
 

@@ -12,7 +12,7 @@
 namespace dfs {
 namespace {
 
-void latencyMetrics(MetricsWriter& out, Cluster& cluster) {
+void latencyMetrics(MetricsWriter& out, StripeControl& cluster) {
   auto nodes = cluster.nodes();
   auto perStore = [&](const char* name, const char* help, double scale, auto valueOf) {
     for (auto& node : nodes) {

@@ -11,7 +11,7 @@
 namespace dfs {
 
 struct MetricSources {
-  Cluster& cluster;
+  StripeControl& cluster;
   Queries& queries;
   Sessions& sessions;
   BlockScan& blocks;

@@ -47,7 +47,7 @@ struct AffectedFiles {
 
 }  // namespace
 
-void addSetAsideHealth(Cluster& cluster, Kv& kv, Queries& queries,
+void addSetAsideHealth(StoreAccess& cluster, Kv& kv, Queries& queries,
                        std::vector<HealthSentence>& all) {
   AffectedFiles setAside{kv, queries};
   AffectedFiles rolledBack{kv, queries};

@@ -3,11 +3,11 @@
 //
 // Thread: the loop's. It reads a bounded number of records.
 
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 
 namespace dfs {
 
-void addSetAsideHealth(Cluster& cluster, Kv& kv, Queries& queries,
+void addSetAsideHealth(StoreAccess& cluster, Kv& kv, Queries& queries,
                        std::vector<HealthSentence>& all);
 // VERSIONS_SET_ASIDE, and the notice FILES_ROLLED_BACK. Both name the first files.
 

@@ -107,7 +107,7 @@ status::Store describeStore(const NodeInfo& node, const NodeStatus& heard,
 
 }  // namespace
 
-std::vector<status::Store> describeStores(Cluster& cluster) {
+std::vector<status::Store> describeStores(StoreAccess& cluster) {
   auto& view = cluster.view();
   std::unordered_map<uint64_t, ChainsByState> chains;
   std::unordered_set<uint64_t> inStripes;

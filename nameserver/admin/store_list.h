@@ -4,10 +4,10 @@
 // Thread: the loop's.
 
 #include "common/status/cluster.h"
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 
 namespace dfs {
 
-std::vector<status::Store> describeStores(Cluster& cluster);
+std::vector<status::Store> describeStores(StoreAccess& cluster);
 
 }  // namespace dfs

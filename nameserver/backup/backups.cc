@@ -111,12 +111,14 @@ kj::Promise<std::string> troubleOf(kj::Promise<Errno> put) {
 
 }  // namespace
 
-Backups::Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions options,
-                 BackupWaiter waiter)
+Backups::Backups(Env& env, ScannedKv& kv, StoreAccess& cluster, Fences& fences,
+                 RollbackDetector& rollbacks, BackupOptions options, BackupWaiter waiter)
     : env_(env),
       kv_(kv),
       queries_(kv),
       cluster_(cluster),
+      fences_(fences),
+      rollbacks_(rollbacks),
       options_(kj::mv(options)),
       waiter_(kj::mv(waiter)),
       running_(kj::Promise<void>(run()).eagerlyEvaluate([this](kj::Exception&& e) {
@@ -126,7 +128,7 @@ Backups::Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions option
 
 Task<void> Backups::run() {
   co_await cluster_.whenReady();
-  co_await cluster_.witnessed();  // names that were put back leap first
+  co_await fences_.witnessed();  // names that were put back leap first
   bool damaged = co_await look(false);
   auto every = static_cast<int64_t>(options_.everySec);
   auto lookSec = every == 0 ? kLookSec : kj::min(kLookSec, options_.everySec);
@@ -248,17 +250,17 @@ Task<ChainEpochs> Backups::markBeginning() {
   // In older formats a restore also takes these epochs to say what has left a snapshot (F13).
   auto scope = queries_.store().supports(Feature::OVERWRITE_EPOCHS) ? EpochScope::EXCEPT_RESYNCING
                                                                     : EpochScope::ALL_CHAINS;
-  auto failure = co_await attempt(withTimeout(env_, kMarkMs, cluster_.advanceEpochs(scope)));
+  auto failure = co_await attempt(withTimeout(env_, kMarkMs, fences_.advanceEpochs(scope)));
   if (failure != nullptr) co_return kj::mv(epochs);
   for (auto& [id, chain] : cluster_.view().chains) epochs[id] = chain.epoch;
   // A store takes writes in the old epoch until it has the new view or its lease ends.
-  co_await attempt(withTimeout(env_, kMarkMs, cluster_.settled(cluster_.view().version)));
+  co_await attempt(withTimeout(env_, kMarkMs, fences_.settled(cluster_.view().version)));
   co_return kj::mv(epochs);
 }
 
 Task<bool> Backups::backUp() {
   auto turn = co_await turn_.alone();
-  auto moment = cluster_.moment();
+  auto moment = rollbacks_.moment();
   auto appliedIndex = queries_.moment().index;
   BackupName name{BackupName::clusterOf(cluster_.view().cluster), moment.leap, moment.index,
                   env_.clock.wallTime().sec};

@@ -8,7 +8,7 @@
 
 #include "common/storage/backup_shelf.h"
 #include "nameserver/backup/dump.h"
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 
 #include <functional>
 
@@ -38,7 +38,8 @@ struct BackupWaiter {
 
 class Backups {
  public:
-  Backups(Env& env, ScannedKv& kv, Cluster& cluster, BackupOptions options, BackupWaiter waiter);
+  Backups(Env& env, ScannedKv& kv, StoreAccess& cluster, Fences& fences,
+          RollbackDetector& rollbacks, BackupOptions options, BackupWaiter waiter);
   KJ_DISALLOW_COPY(Backups);
 
   Task<bool> backUp();  // false: it lies nowhere
@@ -68,7 +69,9 @@ class Backups {
   Env& env_;
   ScannedKv& kv_;
   Queries queries_;
-  Cluster& cluster_;
+  StoreAccess& cluster_;
+  Fences& fences_;
+  RollbackDetector& rollbacks_;
   const BackupOptions options_;
   const BackupWaiter waiter_;
   BackupStatus status_;

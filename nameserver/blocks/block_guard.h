@@ -21,7 +21,7 @@ struct GuardedBlock {
 class BlockGuard {
  public:
   using IsLeased = kj::Function<bool(InodeId file)>;
-  BlockGuard(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+  BlockGuard(Env& env, Queries& queries, Replicator& replicator, StoreAccess& cluster,
              IsLeased isLeased)
       : env_(env),
         queries_(queries),
@@ -37,7 +37,7 @@ class BlockGuard {
   Env& env_;
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  StoreAccess& cluster_;
   IsLeased isLeased_;
 };
 

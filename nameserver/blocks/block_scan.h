@@ -6,6 +6,7 @@
 #include "nameserver/blocks/block_scanner.h"
 #include "nameserver/blocks/damage_audit.h"
 #include "nameserver/blocks/orphan_finder.h"
+#include "nameserver/cluster/cluster.h"
 
 namespace dfs {
 

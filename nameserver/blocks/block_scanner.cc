@@ -28,7 +28,8 @@ uint32_t nextPageSize(uint32_t size, uint64_t tookMs) {
 
 }  // namespace
 
-BlockScanner::BlockScanner(Env& env, Kv& kv, Cluster& cluster, std::vector<BlockVisitor*> visitors)
+BlockScanner::BlockScanner(Env& env, Kv& kv, StoreAccess& cluster,
+                           std::vector<BlockVisitor*> visitors)
     : env_(env),
       cluster_(cluster),
       visitors_(kj::mv(visitors)),

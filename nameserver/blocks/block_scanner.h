@@ -20,7 +20,7 @@ namespace dfs {
 
 class BlockScanner {
  public:
-  BlockScanner(Env& env, Kv& kv, Cluster& cluster, std::vector<BlockVisitor*> visitors);
+  BlockScanner(Env& env, Kv& kv, StoreAccess& cluster, std::vector<BlockVisitor*> visitors);
   KJ_DISALLOW_COPY(BlockScanner);
 
   kj::Promise<void> catchUp();
@@ -55,7 +55,7 @@ class BlockScanner {
   uint64_t now() { return env_.clock.bootMs(); }
 
   Env& env_;
-  Cluster& cluster_;
+  StoreAccess& cluster_;
   const std::vector<BlockVisitor*> visitors_;
   PageReader reader_;
   ScanBudget budget_;

@@ -22,7 +22,7 @@ bool isRecordOfDirectory(meta::Table table, Bytes key, meta::MetaKey kind) {
 
 }  // namespace
 
-ColdSchedule::ColdSchedule(Clock& clock, Queries& queries, Cluster& cluster)
+ColdSchedule::ColdSchedule(Clock& clock, Queries& queries, StoreAccess& cluster)
     : clock_(clock), queries_(queries), cluster_(cluster) {
   auto store = queries_.store();
   for (auto& [id, chain] : cluster_.view().chains) {

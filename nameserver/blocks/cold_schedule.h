@@ -14,7 +14,7 @@ namespace dfs {
 
 class ColdSchedule {
  public:
-  ColdSchedule(Clock& clock, Queries& queries, Cluster& cluster);
+  ColdSchedule(Clock& clock, Queries& queries, StoreAccess& cluster);
   KJ_DISALLOW_COPY(ColdSchedule);
 
   struct Findings {
@@ -57,7 +57,7 @@ class ColdSchedule {
 
   Clock& clock_;
   Queries& queries_;
-  Cluster& cluster_;
+  StoreAccess& cluster_;
   bool isActive_ = false, haveRulesChanged_ = false;
   uint64_t allChangedMs_ = kNever;
   uint64_t restUs_ = 0;

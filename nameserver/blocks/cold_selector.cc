@@ -39,7 +39,7 @@ struct ColdSelector::Walks {
   std::map<InodeId, ColdDemand> files;
 };
 
-ColdSelector::ColdSelector(Env& env, Queries& queries, Cluster& cluster, Leases leases)
+ColdSelector::ColdSelector(Env& env, Queries& queries, StripeControl& cluster, Leases leases)
     : env_(env),
       queries_(queries),
       cluster_(cluster),

@@ -19,7 +19,7 @@ class ColdSelector final : public BlockVisitor {
     kj::Function<bool(InodeId file)> isHeld;
     kj::Function<void(InodeId file)> askBack;  // evicts nobody
   };
-  ColdSelector(Env& env, Queries& queries, Cluster& cluster, Leases leases);
+  ColdSelector(Env& env, Queries& queries, StripeControl& cluster, Leases leases);
   KJ_DISALLOW_COPY(ColdSelector);
 
   void beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next) {
@@ -77,7 +77,7 @@ class ColdSelector final : public BlockVisitor {
 
   Env& env_;
   Queries& queries_;
-  Cluster& cluster_;
+  StripeControl& cluster_;
   Leases leases_;
   WorkBudget slices_;
   ColdSchedule schedule_;

@@ -13,7 +13,7 @@ namespace dfs {
 
 class DamageAudit final : public BlockVisitor {
  public:
-  DamageAudit(Env& env, Kv& kv, Cluster& cluster) : env_(env), kv_(kv), cluster_(cluster) {}
+  DamageAudit(Env& env, Kv& kv, StripeControl& cluster) : env_(env), kv_(kv), cluster_(cluster) {}
   KJ_DISALLOW_COPY(DamageAudit);
 
   bool visitsInGracePeriod() const override { return true; }
@@ -52,7 +52,7 @@ class DamageAudit final : public BlockVisitor {
 
   Env& env_;
   Kv& kv_;
-  Cluster& cluster_;
+  StripeControl& cluster_;
   std::map<ChainId, Losses> reported_;  // at the last readReports()
   std::map<ChainId, Result> partial_;   // of passes that are under way
   std::map<ChainId, Result> results_;   // only those that are not empty

@@ -10,7 +10,7 @@ namespace dfs {
 
 class OrphanFinder final : public BlockVisitor {
  public:
-  OrphanFinder(Clock& clock, Cluster& cluster) : clock_(clock), cluster_(cluster) {}
+  OrphanFinder(Clock& clock, BlockDeletion& cluster) : clock_(clock), cluster_(cluster) {}
   KJ_DISALLOW_COPY(OrphanFinder);
 
   kj::Promise<void> visit(const ScanPage& page) override { return examine(page); }
@@ -22,7 +22,7 @@ class OrphanFinder final : public BlockVisitor {
   Task<void> examine(const ScanPage& page);
 
   Clock& clock_;
-  Cluster& cluster_;
+  BlockDeletion& cluster_;
   Suspects previous_, current_;  // bounded; a later round finds what does not fit
   size_t count_ = 0;             // in both
 };

@@ -12,7 +12,7 @@ namespace dfs {
 
 class PageReader {
  public:
-  PageReader(Env& env, Kv& kv, Cluster& cluster) : env_(env), kv_(kv), cluster_(cluster) {}
+  PageReader(Env& env, Kv& kv, StoreAccess& cluster) : env_(env), kv_(kv), cluster_(cluster) {}
   KJ_DISALLOW_COPY(PageReader);
 
   struct Request {
@@ -40,7 +40,7 @@ class PageReader {
 
   Env& env_;
   Kv& kv_;
-  Cluster& cluster_;
+  StoreAccess& cluster_;
   std::map<NodeId, Listed> inventories_;
 };
 

@@ -38,7 +38,7 @@ struct PolicyAudit::Walks {
   std::map<InodeId, Owners> files;
 };
 
-PolicyAudit::PolicyAudit(Clock& clock, Queries& queries, Cluster& cluster)
+PolicyAudit::PolicyAudit(Clock& clock, Queries& queries, ViewSource& cluster)
     : queries_(queries), cluster_(cluster), slices_(clock.timer(), kAuditReadsPerSlice) {
   auto store = queries_.store();
   isActive_ = meta::hasHadPolicies(store);

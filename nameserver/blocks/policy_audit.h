@@ -26,7 +26,7 @@ struct Misplaced {
 
 class PolicyAudit final : public BlockVisitor {
  public:
-  PolicyAudit(Clock& clock, Queries& queries, Cluster& cluster);
+  PolicyAudit(Clock& clock, Queries& queries, ViewSource& cluster);
   KJ_DISALLOW_COPY(PolicyAudit);
 
   void beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next);
@@ -80,7 +80,7 @@ class PolicyAudit final : public BlockVisitor {
   void forget(InodeId directory);
 
   Queries& queries_;
-  Cluster& cluster_;
+  ViewSource& cluster_;
   WorkBudget slices_;
   bool isActive_ = false;  // the cluster has had a policy
   uint8_t usualReplicas_ = 0;

@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: a function, which does not keep it across a wait.
 
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 
 #include <algorithm>
 #include <unordered_map>
@@ -12,7 +12,7 @@ namespace dfs {
 
 class ScannableChains {
  public:
-  explicit ScannableChains(Cluster& cluster) : cluster_(cluster) {}
+  explicit ScannableChains(StoreAccess& cluster) : cluster_(cluster) {}
 
   bool contains(const ChainInfo& chain) {
     // It has serving members, and all of them are reachable.
@@ -28,7 +28,7 @@ class ScannableChains {
     return known->second;
   }
 
-  Cluster& cluster_;
+  StoreAccess& cluster_;
   std::unordered_map<uint64_t, bool> reachable_;
 };
 

@@ -15,7 +15,7 @@ constexpr size_t kSharingClaimsPerStep = 1024;  // exceeded by those of one bloc
 // For one block. Each of its own claims is later compared with each other use.
 constexpr size_t kOtherUsesMax = 2048, kUseComparisonsMax = 1U << 20;
 
-Task<Errno> askStoreForSharers(Env& env, Cluster& cluster, NodeId node,
+Task<Errno> askStoreForSharers(Env& env, StoreAccess& cluster, NodeId node,
                                kj::ArrayPtr<const uint64_t> blocks, Sharers& into) {
   using Answer = capnp::Response<schema::NodeControl::SharersResults>;
   auto control = cluster.control(node);
@@ -88,7 +88,7 @@ class SharingSearch {
 
 }  // namespace
 
-Task<Sharers> askSharers(Env& env, Cluster& cluster, std::vector<BlockId> blocks) {
+Task<Sharers> askSharers(Env& env, StoreAccess& cluster, std::vector<BlockId> blocks) {
   Sharers sharers;
   std::map<NodeId, std::vector<uint64_t>> byHead;
   for (auto block : blocks) {

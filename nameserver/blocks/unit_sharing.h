@@ -6,7 +6,7 @@
 
 #include "common/async/task.h"
 #include "common/base/unit_set.h"
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/snapshots/block_claims.h"
 
@@ -19,7 +19,8 @@ struct Sharers {
   bool complete = true;                              // false: asking again may tell more
 };
 using AskSharers = std::function<kj::Promise<Sharers>(std::vector<BlockId>)>;
-Task<Sharers> askSharers(Env& env, Cluster& cluster, std::vector<BlockId> blocks);  // at the heads
+Task<Sharers> askSharers(Env& env, StoreAccess& cluster,
+                         std::vector<BlockId> blocks);  // at the heads
 
 struct SharedBlock {
   struct Use {

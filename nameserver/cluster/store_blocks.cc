@@ -23,7 +23,7 @@ std::vector<ChainReplica> servingReplicas(const View& view, ChainId chain) {
   return replicas;
 }
 
-Task<Outcome<StoredExtents>> askExtents(Env& env, Cluster& cluster, ChainReplica replica,
+Task<Outcome<StoredExtents>> askExtents(Env& env, StoreAccess& cluster, ChainReplica replica,
                                         std::vector<BlockId> blocks) {
   using Answer = capnp::Response<schema::NodeControl::ExtentsResults>;
   auto control = cluster.control(replica.node);
@@ -67,7 +67,7 @@ Task<Inventory> askInventory(Env& env, kj::Maybe<schema::NodeControl::Client> st
   co_return kj::mv(inventory);
 }
 
-Task<Errno> trimBlock(Env& env, Cluster& cluster, ChainReplica head, StoredExtent to) {
+Task<Errno> trimBlock(Env& env, StoreAccess& cluster, ChainReplica head, StoredExtent to) {
   using Answer = capnp::Response<schema::NodeControl::TrimResults>;
   auto control = cluster.control(head.node);
   if (control == nullptr) co_return Errno::AGAIN;
@@ -83,7 +83,7 @@ Task<Errno> trimBlock(Env& env, Cluster& cluster, ChainReplica head, StoredExten
   co_return err == Errno::WRONG_EPOCH ? Errno::AGAIN : err;
 }
 
-Task<Outcome<ConversionAnswer>> askConversions(Env& env, Cluster& cluster, ChainReplica head,
+Task<Outcome<ConversionAnswer>> askConversions(Env& env, StoreAccess& cluster, ChainReplica head,
                                                BlockId above, BlockId upTo, StoredExtents wanted) {
   using Answer = capnp::Response<schema::NodeControl::ConvertResults>;
   auto control = cluster.control(head.node);

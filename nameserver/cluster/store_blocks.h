@@ -7,7 +7,7 @@
 
 #include "common/async/task.h"
 #include "common/base/hole_map.h"
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 
 #include <optional>
 
@@ -33,7 +33,7 @@ struct StoredExtent {
 };
 using StoredExtents = std::vector<StoredExtent>;
 
-Task<Outcome<StoredExtents>> askExtents(Env& env, Cluster& cluster, ChainReplica replica,
+Task<Outcome<StoredExtents>> askExtents(Env& env, StoreAccess& cluster, ChainReplica replica,
                                         std::vector<BlockId> blocks);
 // In the order of `blocks`: at most kInventoryBlocksMax, all of one chain.
 
@@ -45,14 +45,14 @@ Task<Inventory> askInventory(Env& env, kj::Maybe<schema::NodeControl::Client> st
                              uint32_t blocksMax);
 // Throws if the store is null or gives no such answer.
 
-Task<Errno> trimBlock(Env& env, Cluster& cluster, ChainReplica head, StoredExtent to);
+Task<Errno> trimBlock(Env& env, StoreAccess& cluster, ChainReplica head, StoredExtent to);
 // As NodeControl.trim.
 
 struct ConversionAnswer {
   std::vector<BlockId> unsuitable = {};
   Errno lastFailure = Errno::OK;
 };
-Task<Outcome<ConversionAnswer>> askConversions(Env& env, Cluster& cluster, ChainReplica head,
+Task<Outcome<ConversionAnswer>> askConversions(Env& env, StoreAccess& cluster, ChainReplica head,
                                                BlockId above, BlockId upTo, StoredExtents wanted);
 // As NodeControl.convert. Each extent is as the head told it, but with the code that it is to have.
 

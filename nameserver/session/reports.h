@@ -42,7 +42,7 @@ struct RecallReport {
 
 class SessionReports {
  public:
-  SessionReports(Clock& clock, Queries& queries, Cluster& cluster, SessionTable& sessions,
+  SessionReports(Clock& clock, Queries& queries, Fences& cluster, SessionTable& sessions,
                  GracePeriod& grace, OrphanPins& pins, LeaseTable& leases, LockService& locks)
       : clock_(clock),
         queries_(queries),
@@ -69,7 +69,7 @@ class SessionReports {
 
   Clock& clock_;
   Queries& queries_;
-  Cluster& cluster_;
+  Fences& cluster_;
   SessionTable& sessions_;
   GracePeriod& grace_;
   OrphanPins& pins_;

@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: Leader, for one term; dropping it fails every call in flight.
 // Invariant: a reply leaves only when the log lists what it grants (S9).
 
+#include "nameserver/cluster/cluster.h"
 #include "nameserver/session/base/fair_queue.h"
 #include "nameserver/session/calls/block_maps.h"
 #include "nameserver/session/calls/client_recovery.h"

@@ -2,7 +2,7 @@
 
 namespace dfs {
 
-GracePeriod::GracePeriod(Clock& clock, Queries& queries, Cluster& cluster, SessionTable& sessions)
+GracePeriod::GracePeriod(Clock& clock, Queries& queries, Fences& cluster, SessionTable& sessions)
     : clock_(clock),
       queries_(queries),
       cluster_(cluster),

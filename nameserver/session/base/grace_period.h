@@ -14,7 +14,7 @@ namespace dfs {
 
 class GracePeriod final : private SessionObserver {
  public:
-  GracePeriod(Clock& clock, Queries& queries, Cluster& cluster, SessionTable& sessions);
+  GracePeriod(Clock& clock, Queries& queries, Fences& cluster, SessionTable& sessions);
   KJ_DISALLOW_COPY(GracePeriod);
 
   // The owner runs each of these once.
@@ -43,7 +43,7 @@ class GracePeriod final : private SessionObserver {
 
   Clock& clock_;
   Queries& queries_;
-  Cluster& cluster_;
+  Fences& cluster_;
   SessionTable& sessions_;
   const uint64_t startMs_;
   const bool holdersLogged_;

@@ -15,7 +15,7 @@ constexpr uint64_t kRecoveryGraceMs = 30'000;
 
 }  // namespace
 
-SessionTable::SessionTable(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+SessionTable::SessionTable(Env& env, Queries& queries, Replicator& replicator, Fences& cluster,
                            Stamper& stamper, kj::TaskSet& tasks)
     : env_(env),
       queries_(queries),

@@ -11,7 +11,7 @@
 #include "common/async/waiting.h"
 #include "common/base/limits.h"
 #include "common/net/access.h"
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 #include "nameserver/session/base/client_load.h"
 #include "nameserver/session/base/gate.h"
 #include "nameserver/session/base/stamper.h"
@@ -85,7 +85,7 @@ class SessionObserver {
 
 class SessionTable {
  public:
-  SessionTable(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+  SessionTable(Env& env, Queries& queries, Replicator& replicator, Fences& cluster,
                Stamper& stamper, kj::TaskSet& tasks);
   // Starts with the sessions of the replicated state, all disconnected.
   KJ_DISALLOW_COPY(SessionTable);
@@ -145,7 +145,7 @@ class SessionTable {
   Env& env_;
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  Fences& cluster_;
   Stamper& stamper_;
   kj::TaskSet& tasks_;
   const uint64_t term_;

@@ -14,7 +14,7 @@ struct BlockMapsAlone : GrantLayer {
     return maps.acquire(caller, params, make<Rpc::AcquireResults>());
   }
 
-  SnapshotFence snapshotFence{env, queries, cluster};
+  SnapshotFence snapshotFence{env, queries, cluster, cluster};
   BlockMaps maps{queries, replicator, grace, pins, leases, caches, barrier, snapshotFence, grants};
 };
 

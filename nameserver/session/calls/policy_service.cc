@@ -38,7 +38,7 @@ void hideFigures(schema::DirectoryPolicy::Builder of, bool hasColdCounts) {
 ColdOutlook PolicyService::coldOutlook(ColdRule rule, uint8_t replicas) {
   if (!rule) return {};
   auto code = rule.codeFor(replicas);
-  auto of = cluster_.stripeOutlook(code);
+  auto of = stripes_.stripeOutlook(code);
   return {code, of.bytes, of.bytesFree, of.diskFailures, of.hostFailures, of.canHeal, of.obstacle};
 }
 

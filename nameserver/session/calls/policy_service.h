@@ -33,10 +33,12 @@ struct PolicySummary {
 
 class PolicyService {
  public:
-  PolicyService(Queries& queries, Cluster& cluster, Stamper& stamper, LeaseBarrier& barrier,
-                TreeRequests& requests, PolicyAudit& audit, ColdSelector& cold)
+  PolicyService(Queries& queries, Placement& cluster, StripeControl& stripes, Stamper& stamper,
+                LeaseBarrier& barrier, TreeRequests& requests, PolicyAudit& audit,
+                ColdSelector& cold)
       : queries_(queries),
         cluster_(cluster),
+        stripes_(stripes),
         stamper_(stamper),
         barrier_(barrier),
         requests_(requests),
@@ -70,7 +72,8 @@ class PolicyService {
   void describe(meta::NearestPolicy policy, Scanned scanned, schema::DirectoryPolicy::Builder to);
 
   Queries& queries_;
-  Cluster& cluster_;
+  Placement& cluster_;
+  StripeControl& stripes_;
   Stamper& stamper_;
   LeaseBarrier& barrier_;
   TreeRequests& requests_;

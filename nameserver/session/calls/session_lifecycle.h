@@ -19,9 +19,9 @@ class SessionLifecycle {
     bool restricted;
   };
 
-  SessionLifecycle(Clock& clock, Queries& queries, Replicator& replicator, Cluster& cluster,
-                   Stamper& stamper, SessionTable& sessions, Holders& holders, LeaseService& leases,
-                   ClientCaches& caches)
+  SessionLifecycle(Clock& clock, Queries& queries, Replicator& replicator,
+                   RollbackDetector& cluster, Stamper& stamper, SessionTable& sessions,
+                   Holders& holders, LeaseService& leases, ClientCaches& caches)
       : clock_(clock),
         queries_(queries),
         replicator_(replicator),
@@ -52,7 +52,7 @@ class SessionLifecycle {
   Clock& clock_;
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  RollbackDetector& cluster_;
   Stamper& stamper_;
   SessionTable& sessions_;
   Holders& holders_;

@@ -12,7 +12,7 @@ class StorageCalls {
  public:
   using Rpc = schema::Session;
 
-  StorageCalls(Clock& clock, Queries& queries, Replicator& replicator, Cluster& cluster,
+  StorageCalls(Clock& clock, Queries& queries, Replicator& replicator, Placement& cluster,
                Stamper& stamper, SessionTable& sessions, GracePeriod& grace, LeaseService& leases)
       : clock_(clock),
         queries_(queries),
@@ -40,7 +40,7 @@ class StorageCalls {
   Clock& clock_;
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  Placement& cluster_;
   Stamper& stamper_;
   SessionTable& sessions_;
   GracePeriod& grace_;

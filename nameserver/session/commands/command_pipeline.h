@@ -13,9 +13,9 @@ class CommandPipeline {
  public:
   using Rpc = schema::Session;
 
-  CommandPipeline(Queries& queries, Replicator& replicator, Cluster& cluster, GracePeriod& grace,
-                  LeaseService& leases, ClientCaches& caches, CommandAdmission& admission,
-                  CommandProposer& proposer, CommandReplies& replies)
+  CommandPipeline(Queries& queries, Replicator& replicator, RollbackDetector& cluster,
+                  GracePeriod& grace, LeaseService& leases, ClientCaches& caches,
+                  CommandAdmission& admission, CommandProposer& proposer, CommandReplies& replies)
       : queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
@@ -41,7 +41,7 @@ class CommandPipeline {
 
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  RollbackDetector& cluster_;
   GracePeriod& grace_;
   LeaseService& leases_;
   ClientCaches& caches_;

@@ -22,8 +22,8 @@ class OrderedCommands {
  public:
   using Rpc = schema::Session;
 
-  OrderedCommands(Queries& queries, Replicator& replicator, Cluster& cluster, Stamper& stamper,
-                  SessionTable& sessions, GracePeriod& grace, Holders& holders,
+  OrderedCommands(Queries& queries, Replicator& replicator, RollbackDetector& cluster,
+                  Stamper& stamper, SessionTable& sessions, GracePeriod& grace, Holders& holders,
                   LeaseService& leases, ClientCaches& caches, QuotaAdmission& quotas,
                   kj::TaskSet& tasks)
       : queries_(queries),
@@ -63,7 +63,7 @@ class OrderedCommands {
 
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  RollbackDetector& cluster_;
   Stamper& stamper_;
   SessionTable& sessions_;
   GracePeriod& grace_;

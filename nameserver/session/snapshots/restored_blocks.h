@@ -13,7 +13,7 @@ namespace dfs {
 
 class RestoredBlocks {
  public:
-  RestoredBlocks(Env& env, Queries& queries, Cluster& cluster)
+  RestoredBlocks(Env& env, Queries& queries, StoreAccess& cluster)
       : env_(env), queries_(queries), cluster_(cluster) {}
   KJ_DISALLOW_COPY(RestoredBlocks);
 
@@ -29,7 +29,7 @@ class RestoredBlocks {
 
   Env& env_;
   Queries& queries_;
-  Cluster& cluster_;
+  StoreAccess& cluster_;
 };
 
 }  // namespace dfs

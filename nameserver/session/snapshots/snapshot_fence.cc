@@ -13,8 +13,8 @@ constexpr uint64_t kFenceGapInResyncMs = 60'000;
 
 }  // namespace
 
-SnapshotFence::SnapshotFence(Env& env, Queries& queries, Cluster& cluster)
-    : env_(env), queries_(queries), cluster_(cluster) {
+SnapshotFence::SnapshotFence(Env& env, Queries& queries, StoreAccess& cluster, Fences& fences)
+    : env_(env), queries_(queries), cluster_(cluster), fences_(fences) {
   auto store = queries.store();
   auto sums = meta::snapshotSums(store);
   waiting_.all = sums.count < sums.lastId;  // the previous leader may not have finished
@@ -63,7 +63,7 @@ Task<bool> SnapshotFence::advance() {
     while (waiting_.empty()) co_await removed_.next();
     std::swap(advancing_, waiting_);
   }
-  co_await cluster_.advanceEpochs(EpochScope::ALL_CHAINS);
+  co_await fences_.advanceEpochs(EpochScope::ALL_CHAINS);
   auto view = cluster_.view().version;
   while (!storesHave(view)) co_await env_.clock.timer().afterDelay(kFencePollMs * kj::MILLISECONDS);
   advancing_ = {};

@@ -7,7 +7,7 @@
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 #include "nameserver/meta/keys.h"
 
 #include <set>
@@ -16,7 +16,7 @@ namespace dfs {
 
 class SnapshotFence {
  public:
-  SnapshotFence(Env& env, Queries& queries, Cluster& cluster);
+  SnapshotFence(Env& env, Queries& queries, StoreAccess& cluster, Fences& fences);
   KJ_DISALLOW_COPY(SnapshotFence);
 
   void beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next);
@@ -41,7 +41,8 @@ class SnapshotFence {
 
   Env& env_;
   Queries& queries_;
-  Cluster& cluster_;
+  StoreAccess& cluster_;
+  Fences& fences_;
   Trees advancing_, waiting_;  // for the move under way; for the next
   bool resting_ = false;       // no move is to be expected soon
   Signal removed_, advanced_;

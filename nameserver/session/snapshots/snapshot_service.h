@@ -8,7 +8,7 @@
 #include "common/base/clock_watch.h"
 #include "common/base/offsite.h"
 #include "nameserver/blocks/old_data_meter.h"
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 #include "nameserver/meta/snapshots/snapshot_table.h"
 #include "nameserver/session/base/tree_requests.h"
 #include "nameserver/session/leases/lease_barrier.h"
@@ -24,7 +24,7 @@ struct SnapshotSummary {
 
 class SnapshotService {
  public:
-  SnapshotService(Env& env, Queries& queries, Cluster& cluster, Stamper& stamper,
+  SnapshotService(Env& env, Queries& queries, Placement& cluster, Stamper& stamper,
                   LeaseBarrier& barrier, TreeRequests& requests, Watches& watches,
                   const OldDataMeter& meter, kj::TaskSet& tasks)
       : env_(env),
@@ -80,7 +80,7 @@ class SnapshotService {
 
   Env& env_;
   Queries& queries_;
-  Cluster& cluster_;
+  Placement& cluster_;
   Stamper& stamper_;
   LeaseBarrier& barrier_;
   TreeRequests& requests_;

@@ -6,14 +6,14 @@
 //
 // Thread: the loop's. Owner: Expiry; it outlives its promise.
 
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 #include "nameserver/session/space/history_shares.h"
 
 namespace dfs {
 
 class ClassHistory {
  public:
-  ClassHistory(Clock& clock, Queries& queries, Cluster& cluster, StorageClass storageClass)
+  ClassHistory(Clock& clock, Queries& queries, ViewSource& cluster, StorageClass storageClass)
       : clock_(clock), queries_(queries), cluster_(cluster), class_(storageClass) {}
   KJ_DISALLOW_COPY(ClassHistory);
 
@@ -37,7 +37,7 @@ class ClassHistory {
 
   Clock& clock_;
   Queries& queries_;
-  Cluster& cluster_;
+  ViewSource& cluster_;
   const StorageClass class_;
   std::optional<Measured> measured_;
 };

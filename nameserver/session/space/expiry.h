@@ -5,7 +5,7 @@
 // Thread: the loop's. Owner: FreeSpace, which runs it after the grace period.
 // Invariant: in a cluster without a past it proposes nothing: an older program could not read that in the log.
 
-#include "nameserver/cluster/cluster.h"
+#include "nameserver/cluster/cluster_roles.h"
 #include "nameserver/cluster/proposer.h"
 #include "nameserver/session/space/class_history.h"
 #include "nameserver/session/space/expiry_clock.h"
@@ -16,7 +16,7 @@ namespace dfs {
 
 class Expiry {
  public:
-  Expiry(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+  Expiry(Env& env, Queries& queries, Replicator& replicator, Placement& cluster,
          std::function<uint64_t()> bytesOfRemoved)
       : env_(env),
         queries_(queries),
@@ -58,7 +58,7 @@ class Expiry {
   Env& env_;
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  Placement& cluster_;
   std::function<uint64_t()> bytesOfRemoved_;  // an upper bound of what is about to be freed
   Proposer proposer_;
   ExpiryClock clock_;

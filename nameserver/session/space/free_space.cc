@@ -5,7 +5,7 @@
 
 namespace dfs {
 
-FreeSpace::FreeSpace(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+FreeSpace::FreeSpace(Env& env, Queries& queries, Replicator& replicator, Placement& cluster,
                      GracePeriod& grace, QuotaService& quotas, TailTrimmer& tails,
                      OrphanReaper& reaper, const OldDataMeter& meter)
     : queries_(queries),

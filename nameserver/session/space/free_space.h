@@ -15,7 +15,7 @@ class FreeSpace {
  public:
   using Rpc = schema::Session;
 
-  FreeSpace(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+  FreeSpace(Env& env, Queries& queries, Replicator& replicator, Placement& cluster,
             GracePeriod& grace, QuotaService& quotas, TailTrimmer& tails, OrphanReaper& reaper,
             const OldDataMeter& meter);
   KJ_DISALLOW_COPY(FreeSpace);
@@ -32,7 +32,7 @@ class FreeSpace {
 
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  Placement& cluster_;
   GracePeriod& grace_;
   QuotaService& quotas_;
   TailTrimmer& tails_;

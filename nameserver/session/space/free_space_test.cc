@@ -11,7 +11,7 @@ struct SpaceAlone : GrantLayer {
   TreeRequests requests{queries, replicator, {}};
   OldDataMeter meter{env.clock, queries, {}};
   QuotaService quotaService{env, queries, stamper, barrier, ledger, quotas, requests, meter};
-  TailTrimmer tails{env, queries, replicator, cluster, table, leases.table()};
+  TailTrimmer tails{env, queries, replicator, cluster, cluster, table, leases.table()};
   OrphanReaper reaper{env, queries, replicator, cluster, stamper, table, grace, pins, leases};
   FreeSpace space{env, queries, replicator, cluster, grace, quotaService, tails, reaper, meter};
 };

@@ -17,8 +17,9 @@ namespace dfs {
 
 class HoleAudit final : public BlockVisitor {
  public:
-  HoleAudit(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster, Stamper& stamper,
-            SessionTable& sessions, LeaseService& leases, Watches& watches, QuotaAdmission& quotas)
+  HoleAudit(Env& env, Queries& queries, Replicator& replicator, StoreAccess& cluster,
+            Stamper& stamper, SessionTable& sessions, LeaseService& leases, Watches& watches,
+            QuotaAdmission& quotas)
       : env_(env),
         queries_(queries),
         replicator_(replicator),
@@ -70,7 +71,7 @@ class HoleAudit final : public BlockVisitor {
   Env& env_;
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  StoreAccess& cluster_;
   Stamper& stamper_;
   SessionTable& sessions_;
   LeaseService& leases_;

@@ -15,7 +15,7 @@ constexpr uint64_t kStillUsedRetryMs = 10'000;
 
 }  // namespace
 
-OrphanReaper::OrphanReaper(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+OrphanReaper::OrphanReaper(Env& env, Queries& queries, Replicator& replicator, Placement& cluster,
                            Stamper& stamper, SessionTable& sessions, GracePeriod& grace,
                            OrphanPins& pins, LeaseService& leases)
     : env_(env),

@@ -14,7 +14,7 @@ namespace dfs {
 
 class OrphanReaper final : private SessionObserver {
  public:
-  OrphanReaper(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+  OrphanReaper(Env& env, Queries& queries, Replicator& replicator, Placement& cluster,
                Stamper& stamper, SessionTable& sessions, GracePeriod& grace, OrphanPins& pins,
                LeaseService& leases);
   KJ_DISALLOW_COPY(OrphanReaper);
@@ -49,7 +49,7 @@ class OrphanReaper final : private SessionObserver {
   Env& env_;
   Queries& queries_;
   Replicator& replicator_;
-  Cluster& cluster_;
+  Placement& cluster_;
   Stamper& stamper_;
   SessionTable& sessions_;
   GracePeriod& grace_;

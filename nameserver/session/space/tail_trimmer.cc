@@ -29,9 +29,9 @@ kj::Promise<void> TailTrimmer::pause(uint64_t ms) {
 }
 
 TailTrimmer::Classes TailTrimmer::shortClasses() {
-  auto classes = cluster_.separateClasses();
+  auto classes = placement_.separateClasses();
   std::erase_if(classes, [this](StorageClass storageClass) {
-    auto space = cluster_.classSpace(storageClass);
+    auto space = placement_.classSpace(storageClass);
     return !space.settled || space.bytesFree >= space.bytes / kTailsUrgentShare;
   });
   return classes;

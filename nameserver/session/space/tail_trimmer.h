@@ -16,11 +16,12 @@ namespace dfs {
 
 class TailTrimmer final : public BlockVisitor, private SessionObserver {
  public:
-  TailTrimmer(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
-              SessionTable& sessions, LeaseTable& leases)
+  TailTrimmer(Env& env, Queries& queries, Replicator& replicator, StoreAccess& cluster,
+              Placement& placement, SessionTable& sessions, LeaseTable& leases)
       : env_(env),
         queries_(queries),
         cluster_(cluster),
+        placement_(placement),
         sessions_(sessions),
         leases_(leases),
         guard_(env, queries, replicator, cluster,
@@ -64,7 +65,8 @@ class TailTrimmer final : public BlockVisitor, private SessionObserver {
 
   Env& env_;
   Queries& queries_;
-  Cluster& cluster_;
+  StoreAccess& cluster_;
+  Placement& placement_;
   SessionTable& sessions_;
   LeaseTable& leases_;
   BlockGuard guard_;
