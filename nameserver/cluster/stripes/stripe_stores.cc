@@ -1,7 +1,5 @@
 #include "nameserver/cluster/stripes/stripe_stores.h"
 
-#include "nameserver/cluster/balance.h"
-
 namespace dfs {
 namespace {
 
@@ -10,6 +8,18 @@ using StoreCost = std::optional<std::tuple<bool, bool, double>>;  // none: it is
 bool mayTakeWithoutNeed(const StripeStores::Slot& slot, const StripeStore& store) {
   return (store.isHdd || slot.state.code.data != 1) &&
          store.summary.room >= store.comingBytes + slot.state.bytes + kSpareBytes;
+}
+
+template <typename Cost> auto rankIn(const StripeStores::Slot& slot, Cost cost) {
+  return [&slot, cost](const StripeStore& store) {
+    auto price = cost(store);
+    if (price && slot.obstacleTo(store) == Obstacle::FEW_HOSTS) price.reset();
+    return price ? std::optional(std::pair(slot.flaws(store), *price)) : std::nullopt;
+  };
+}
+
+auto checkIn(const StripeStores::Slot& slot) {
+  return [&slot](const StripeStore& store) { return slot.obstacleTo(store); };
 }
 
 }  // namespace
@@ -40,7 +50,7 @@ Obstacle StripeStores::Slot::obstacleTo(const StripeStore& store) const {
 }
 
 StripeStores::StripeStores(const View& view, const StoreSummaries& summaries, uint64_t round)
-    : view_(view), spread_(view), window_(round) {
+    : view_(view), spread_(view), search_(round) {
   for (auto& [id, node] : view.nodes) {
     StripeStore store{id,
                       summaries.at(id),
@@ -87,40 +97,15 @@ StripeStores::Slot StripeStores::slot(const ChainInfo& chain, const Stripe& stri
   return slot;
 }
 
-template <typename Cost>
-StripeStores::Choice StripeStores::best(const std::vector<StripeStore*>& among, const Slot& slot,
-                                        Cost cost) {
-  Choice choice;
-  std::pair<Flaws, StoreCost> least;
-  work_ += among.size() / 2;
-  for (auto* store : among) {
-    auto price = cost(*store);
-    if (!price) continue;
-    if (auto why = slot.obstacleTo(*store); why != Obstacle::NONE) {
-      if (why != Obstacle::FEW_HOSTS) choice.why = why;
-      continue;
-    }
-    std::pair rank(slot.flaws(*store), price);
-    if (choice.store != nullptr && rank >= least) continue;
-    choice.store = store;
-    least = rank;
-  }
-  return choice;
-}
-
 template <typename Cost> StripeStores::Choice StripeStores::search(const Slot& slot, Cost cost) {
-  if (all_.size() > kWindowStores) {
-    std::vector<StripeStore*> some;
-    some.reserve(kWindowStores + slot.chain.members.size());
-    window_ += 1;
-    for (size_t i = 0; i < kWindowStores; ++i)
-      some.push_back(all_[(window_ + i * all_.size() / kWindowStores) % all_.size()]);
-    for (auto& m : slot.chain.members) some.push_back(&at(m.node));
-    auto choice = best(some, slot, cost);
-    bool isGood = choice.store != nullptr && slot.flaws(*choice.store) == Flaws();
-    if (isGood || ++fullSearches_ > kFullSearchesMax) return choice;
-  }
-  return best(all_, slot, cost);
+  std::vector<StripeStore*> members;
+  members.reserve(slot.chain.members.size());
+  for (const auto& m : slot.chain.members) members.push_back(&at(m.node));
+  auto isFlawless = [&slot](const StripeStore& store) { return slot.flaws(store) == Flaws(); };
+  auto choice =
+      search_.search(all_, kj::mv(members), rankIn(slot, cost), checkIn(slot), isFlawless);
+  if (choice.why == Obstacle::NONE) choice.why = Obstacle::FEW_HOSTS;
+  return choice;
 }
 
 const StripeStore* StripeStores::forNewStripe(const Slot& slot) {
@@ -144,21 +129,17 @@ StripeStores::Choice StripeStores::replacement(const Slot& slot) {
 }
 
 void StripeStores::chooseTakers() {
-  auto sorted = all_;
-  work_ += sorted.size();
-  std::erase_if(sorted, [](auto* s) { return !s->takes(); });
-  std::ranges::stable_sort(sorted, {},
-                           [](auto* s) { return std::pair(s->duty != Duty::FILLING, s->fill()); });
   for (auto* group : {&everything_, &hardDisks_}) {
+    auto among = all_;
+    std::erase_if(among,
+                  [&](auto* s) { return !s->takes() || (group == &hardDisks_ && !s->isHdd); });
     double load = 0, capacity = 1;
-    std::set<size_t> zones;
-    for (auto* s : sorted) {
-      if (group == &hardDisks_ && !s->isHdd) continue;
+    for (auto* s : among) {
       load += s->fill() * s->capacity;
       capacity += s->capacity;
-      bool addsZone = zones.size() < kTakersMax && zones.insert(s->zone).second;
-      if (group->takers.size() < kTakersMax || addsZone) group->takers.push_back(s);
     }
+    group->takers = search_.takers(
+        kj::mv(among), [](auto* s) { return std::pair(s->duty != Duty::FILLING, s->fill()); });
     group->mean = load / capacity;
   }
 }
@@ -192,7 +173,7 @@ const StripeStore* StripeStores::emptier(const Slot& slot) {
       return std::nullopt;
     return {{false, to.isBusy(false), to.fill(bytes)}};
   };
-  auto store = best(group.takers, slot, cost).store;
+  auto store = search_.best(group.takers, rankIn(slot, cost), checkIn(slot)).store;
   return store != nullptr && slot.flaws(*store) <= slot.flaws(from) ? store : nullptr;
 }
 

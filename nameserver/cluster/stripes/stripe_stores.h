@@ -5,8 +5,8 @@
 //   1. No store is offered a position while it is listed for another one.
 //   2. Nor is a host that has another position, unless the cluster has only that host, or the stripe
 //      dates from then and the hosts are still too few.
-//   3. In a large cluster a search visits only some of the stores, and others in the next round.
 
+#include "nameserver/cluster/candidate_search.h"
 #include "nameserver/cluster/stripes/stripe_condition.h"
 #include "nameserver/cluster/stripes/stripe_layout.h"
 
@@ -59,10 +59,7 @@ class StripeStores {
     Flaws flaws(const StripeStore& store) const;
     Obstacle obstacleTo(const StripeStore& store) const;  // as its next target
   };
-  struct Choice {
-    const StripeStore* store = nullptr;
-    Obstacle why = Obstacle::FEW_HOSTS;  // there is none
-  };
+  using Choice = CandidateSearch<StripeStore>::Choice;
 
   StripeStores(const View& view, const StoreSummaries& summaries, uint64_t round);
   KJ_DISALLOW_COPY(StripeStores);
@@ -82,7 +79,9 @@ class StripeStores {
   const StripeStore* withFewerFlaws(const Slot& slot);
   const StripeStore* emptier(const Slot& slot);  // it stays so, and so nothing moves back
 
-  size_t takeWork() { return std::exchange(work_, 0); }  // stores visited since the last call
+  size_t takeWork() {
+    return std::exchange(work_, 0) + search_.takeWork();
+  }  // stores visited since the last call
 
  private:
   struct Group {
@@ -91,8 +90,6 @@ class StripeStores {
   };
 
   template <typename Cost> Choice search(const Slot& slot, Cost cost);
-  template <typename Cost>
-  Choice best(const std::vector<StripeStore*>& among, const Slot& slot, Cost cost);
 
   const View& view_;
   const Spread spread_;
@@ -100,7 +97,8 @@ class StripeStores {
   std::vector<StripeStore*> all_;
   std::map<ErasureCode, StripeLayout> layouts_;
   Group everything_, hardDisks_;
-  size_t window_, fullSearches_ = 0, work_ = 0;
+  CandidateSearch<StripeStore> search_;
+  size_t work_ = 0;
 };
 
 }  // namespace dfs

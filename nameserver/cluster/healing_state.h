@@ -1,0 +1,109 @@
+#pragma once
+// The stores and chains as one plan of healing.h sees them: as they will be when all that is under way is done.
+//
+// Thread: the loop's. Owner: the plan. The view and the summaries outlive it.
+
+#include "nameserver/cluster/balance.h"
+#include "nameserver/cluster/healing.h"
+#include "nameserver/cluster/spread.h"
+
+namespace dfs {
+
+inline bool isServing(const ChainMember& m) {
+  return m.state == MemberState::SERVING;
+}
+
+template <typename Is> std::vector<NodeId> membersOf(const ChainInfo& chain, Is is) {
+  std::vector<NodeId> nodes;
+  for (const auto& m : chain.members) {
+    if (is(m)) nodes.push_back(m.node);
+  }
+  return nodes;
+}
+
+inline bool lacksReplicas(const ChainInfo& chain) {
+  return chain.servingCount() < chain.replicas;
+}
+
+struct ChainStore {
+  NodeId id;
+  const StoreSummary& summary;
+  Duty duty;
+  StorageClass storageClass;  // SSD or HDD
+  size_t zone;
+  double capacity = static_cast<double>(summary.held.total() + summary.fragmentBytes +
+                                        summary.room + 1);  // bytes
+  uint64_t load = std::max<int64_t>(
+      0, static_cast<int64_t>(summary.fragmentBytes) + summary.fragmentBytesComing);
+  uint64_t places = 0;
+  std::array<uint64_t, 2> fairPlaces = {};
+  // The mean of all stores, and of its class; or of those in its zone, if that is less.
+  uint64_t comingBytes = std::max<int64_t>(0, summary.fragmentBytesComing);
+  std::array<size_t, 2> coming = {};  // chains, by whether they lack a replica
+
+  void count(uint64_t bytes) {
+    load += bytes;
+    places += 1;
+  }
+  bool takes() const { return summary.alive && duty != Duty::DRAINING; }
+  bool full() const { return summary.alive && summary.room < kBlockBytes; }
+  double fill(double moreBytes = 0) const {
+    return (static_cast<double>(load) + moreBytes) / capacity;
+  }
+};
+
+struct StoreGroup {
+  // The stores among which the chains of a class are evened out.
+  StorageClass storageClass;
+  std::vector<ChainStore*> all = {}, takers = {};
+  double mean = 0;  // how full they are together
+
+  bool has(const ChainStore& s) const { return isEverything() || s.storageClass == storageClass; }
+  bool isEverything() const { return storageClass == StorageClass::ANY; }
+  bool wants(const ChainStore& s) const {
+    return s.takes() && (s.duty == Duty::FILLING || s.fill() < mean - kUneven);
+  }
+  bool overfull(const ChainStore& s) const { return s.full() || s.fill() > mean + kUneven; }
+};
+
+class HealingState {
+ public:
+  HealingState(const View& view, const StoreSummaries& summaries);
+  KJ_DISALLOW_COPY(HealingState);
+
+  const Spread& spread() const { return spread_; }
+  bool isCounted() const { return isCounted_; }  // every live store has told what it holds
+  ChainStore& store(NodeId node) { return *byNumber_.at(node.value); }
+  std::array<StoreGroup, 3>& groups() { return groups_; }
+  StoreGroup& everything() { return groups_[0]; }
+  StoreGroup& groupOf(StorageClass storageClass) {
+    return groups_.at(static_cast<size_t>(storageClass));
+  }
+  StoreGroup& groupOf(const ChainInfo& chain);  // everything(), if its class has no store
+
+  bool hasWrongClass(const ChainInfo& chain);
+  uint64_t bytesOf(const ChainInfo& chain);
+  uint64_t missingAt(const ChainInfo& chain, NodeId node);
+  bool hopeless(const ChainInfo& chain, const ChainMember& m);
+  // It does not serve, and waiting will not bring it up.
+  bool stays(const ChainInfo& chain, const ChainMember& m);
+  bool comes(const ChainInfo& chain, const ChainMember& m);
+  Obstacle atSource(const ChainInfo& chain);
+  bool atRest(const ChainInfo& chain);
+
+  void enter(const ChainInfo& chain, const ChainMember& m);
+  void leave(const ChainInfo& chain, NodeId node);
+  void findMeans(StoreGroup& group);
+
+ private:
+  bool badAt(const ChainInfo& chain, NodeId node);
+
+  const Spread spread_;
+  std::map<NodeId, ChainStore> stores_;
+  std::unordered_map<uint64_t, ChainStore*> byNumber_;
+  std::array<StoreGroup, 3> groups_{
+      {{StorageClass::ANY}, {StorageClass::SSD}, {StorageClass::HDD}}};
+  bool isCounted_ = true;
+};
+
+}  // namespace dfs
