@@ -21,10 +21,13 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
     : env{replicator.clock(), host.random, host.network, host.disk},
       cluster(
           newCluster(env, queries, replicator, clusterOptionsOf(options, replicator.takeover()))),
-      sessions(env, queries, replicator, *cluster, replicator.takeover().lastRightMs,
+      surveys(env, queries, *cluster,
+              {[this](InodeId file) { return sessions.isLeased(file); },
+               [this](InodeId file) { sessions.askBack(file); }}),
+      sessions(env, queries, replicator, *cluster, surveys, replicator.takeover().lastRightMs,
                kj::mv(upgrade)),
-      blocks(env, kv, *cluster, sessions.tails(), sessions.holes(), sessions.policyAudit(),
-             sessions.coldSelector()),
+      background(env.clock, sessions.upkeep(), surveys.oldData),
+      blocks(env, kv, *cluster, sessions.tails(), sessions.holes(), surveys.policies, surveys.cold),
       backups(env, kv, *cluster, *cluster, *cluster, options.backups,
               {[this]() { return sessions.reaper().awaitsBackup(); },
                [this](uint64_t index) { sessions.reaper().backedUp(index); }}),
@@ -35,6 +38,7 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
         if (static_cast<meta::Table>(table) == meta::Table::CHAIN)
           cluster->chainWritten(ChainId(meta::keyNumber(key, 0)));
         sessions.beforeWrite(static_cast<meta::Table>(table), key, next);
+        surveys.beforeWrite(static_cast<meta::Table>(table), key, next);
       })) {}
 
 Task<kj::Own<Member>> Member::open(Env& env, const NameServerOptions& options, bool create) {
@@ -195,7 +199,10 @@ Task<void> Member::lead() {
     leader_ =
         kj::heap<Leader>(env_, kv_, queries_, *replicator_, options_, rosterSync_, group, upgrade);
     changed_.wake();
-    auto failed = leader_->sessions.failed().then([]() -> Moment { KJ_UNREACHABLE; });
+    auto failed =
+        leader_->sessions.failed().exclusiveJoin(leader_->background.failed()).then([]() -> Moment {
+          KJ_UNREACHABLE;
+        });
     auto seen = co_await leader_->cluster->outrun()
                     .exclusiveJoin(kj::mv(failed))
                     .exclusiveJoin(superseded());

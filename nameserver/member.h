@@ -26,12 +26,14 @@ struct Leader {
   // In this order: each uses those above it.
   Env env;  // with the cluster's clock
   kj::Own<Cluster> cluster;
+  BlockSurveys surveys;  // it asks the sessions about leases only during a scan
   Sessions sessions;
+  BackgroundWork background;
   BlockScan blocks;
   Backups backups;
   Admin admin;
   Machines machines;
-  kj::Own<void> observation;  // of the metadata, for cluster and sessions
+  kj::Own<void> observation;  // of the metadata, for cluster, surveys and sessions
 };
 
 class Member {

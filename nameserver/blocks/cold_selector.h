@@ -4,7 +4,7 @@
 // A block counts once for each policy under which a live file has it, and once in the total.
 // Directory 0 stands for the default policy. A chain that cannot be scanned keeps its last result.
 //
-// Thread: the loop's. Owner: Sessions, for one term; it outlives the BlockScanner.
+// Thread: the loop's. Owner: BlockSurveys, for one term; it outlives the BlockScanner.
 // Invariant: nothing is stored, and no data depends on a choice being right or recent.
 
 #include "common/async/work_budget.h"

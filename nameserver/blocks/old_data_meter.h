@@ -1,7 +1,7 @@
 #pragma once
 // Measures the space that history and snapshots really take, by a scan in the background (F11).
 //
-// Thread: the loop's. Owner: Sessions, for one term; it outlives its promise.
+// Thread: the loop's. Owner: BlockSurveys, for one term; it outlives its promise.
 // Each figure is the caller's upper bound from the metadata, corrected by the last complete scan.
 // What was added since that scan counts in full. All are bytes of one replica.
 

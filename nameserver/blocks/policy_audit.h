@@ -7,7 +7,7 @@
 // Chains with misplaced blocks are scanned again after any change. One that cannot be scanned keeps
 // its last result. Nothing is stored, and nothing is read until the cluster has had a policy.
 //
-// Thread: the loop's. Owner: Sessions, for one term; it outlives the BlockScanner.
+// Thread: the loop's. Owner: BlockSurveys, for one term; it outlives the BlockScanner.
 // Invariant: while isScanned() is true for a directory, its counts are not too low.
 
 #include "common/async/work_budget.h"

@@ -1,13 +1,10 @@
 #include "nameserver/session/sessions.h"
 
-#include "common/async/retry.h"
 #include "nameserver/session/calls/fair_calls.h"
 #include "nameserver/session/restricted_session.h"
 
 namespace dfs {
 namespace {
-
-constexpr uint64_t kBackgroundIdleMs = 500;
 
 template <typename Results>
 kj::Promise<void> replyWith(Results results, kj::Promise<Errno> handled) {
@@ -35,7 +32,7 @@ struct Sessions::WeakRef final : public kj::Refcounted {
 };
 
 Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
-                   uint64_t predecessorMs, FormatUpgrade upgrade)
+                   BlockSurveys& surveys, uint64_t predecessorMs, FormatUpgrade upgrade)
     : clock_(env.clock),
       replicator_(replicator),
       cluster_(cluster),
@@ -53,21 +50,14 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       locks_(clock_, queries, replicator, table_, grace_, holders_, pins_),
       ledger_(clock_, queries, table_, pins_),
       quotaAdmission_(env, queries, barrier_, ledger_),
-      oldData_(clock_, queries,
-               [&env, &cluster](std::vector<BlockId> blocks) -> kj::Promise<Sharers> {
-                 return askSharers(env, cluster, kj::mv(blocks));
-               }),
+      oldData_(surveys.oldData),
       quotas_(env, queries, stamper_, barrier_, ledger_, quotaAdmission_, treeRequests_, oldData_),
       snapshots_(env, queries, cluster, stamper_, barrier_, treeRequests_, caches_.watches(),
                  oldData_, tasks_),
       offsite_(queries, stamper_, table_, barrier_, treeRequests_),
       limits_(clock_, queries, stamper_, table_, treeRequests_),
-      policyAudit_(clock_, queries, cluster),
-      coldSelector_(env, queries, cluster,
-                    {[this](InodeId file) { return bool(leases_.table().holder(file)); },
-                     [this](InodeId file) { leases_.askBack(file); }}),
-      policies_(queries, cluster, cluster, stamper_, barrier_, treeRequests_, policyAudit_,
-                coldSelector_),
+      policies_(queries, cluster, cluster, stamper_, barrier_, treeRequests_, surveys.policies,
+                surveys.cold),
       snapshotFence_(env, queries, cluster, cluster),
       restoredBlocks_(env, queries, cluster),
       holes_(env, queries, replicator, cluster, stamper_, table_, leases_, caches_.watches(),
@@ -97,7 +87,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
                quotaAdmission_, tasks_),
       reports_(clock_, queries, cluster, table_, grace_, pins_, leases_.table(), locks_) {
   self_->sessions = this;
-  startBackgroundWork(predecessorMs == 0 ? grace_.startMs() : predecessorMs);
+  startTasks(predecessorMs == 0 ? grace_.startMs() : predecessorMs);
 }
 
 Sessions::~Sessions() noexcept(false) {
@@ -109,8 +99,6 @@ Sessions::~Sessions() noexcept(false) {
 void Sessions::beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next) {
   tails_.beforeWrite(table, key, next);
   snapshotFence_.beforeWrite(table, key, next);
-  policyAudit_.beforeWrite(table, key, next);
-  coldSelector_.beforeWrite(table, key, next);
   // Removing a directory or reaping a file may end the use of a policy, which moves the view.
   if (table == meta::Table::META && key.size() == sizeof(meta::Key<3>) &&
       meta::keyNumber(key, 0) == static_cast<uint64_t>(meta::MetaKey::POLICY_COUNT))
@@ -141,9 +129,9 @@ std::vector<HealthSentence> Sessions::health() {
   return all;
 }
 
-// --- background work ---
+// --- timers ---
 
-void Sessions::startBackgroundWork(uint64_t predecessorMs) {
+void Sessions::startTasks(uint64_t predecessorMs) {
   tasks_.add(grace_.awaitCacheExpiry(predecessorMs + kMemoryPeriodMs));
   table_.inheritRights(predecessorMs + kMemoryPeriodMs);
   tasks_.add(holders_.run());
@@ -151,17 +139,6 @@ void Sessions::startBackgroundWork(uint64_t predecessorMs) {
   tasks_.add(grace_.awaitStores());
   tasks_.add(tickForever());
   tasks_.add(storage_.announceViews());
-  tasks_.add(repeat([this]() { return snapshotFence_.advance(); }));
-  tasks_.add(repeat([this]() { return tails_.trimSome(); }));
-  tasks_.add(repeat([this]() { return holes_.checkSome(); }));
-  tasks_.add(reaper_.run());
-  tasks_.add(freeSpace_.expireHistory());
-  tasks_.add(repeat([this]() { return quotas_.countSome(); }));
-  tasks_.add(repeat([this]() { return snapshots_.measureSome(); }));
-  tasks_.add(repeat([this]() { return oldData_.scanSome(); }));
-  tasks_.add(repeat([this]() { return snapshots_.takeScheduled(); }));
-  tasks_.add(repeat([this]() { return snapshots_.collectSome(); }));
-  tasks_.add(repeat([this]() { return snapshots_.expirePins(); }));
 }
 
 Task<void> Sessions::tickForever() {
@@ -177,20 +154,6 @@ Task<void> Sessions::tickForever() {
     }
     caches_.watches().tick();
     table_.evictAbandoned();
-  }
-}
-
-Task<void> Sessions::repeat(kj::Function<kj::Promise<bool>()> step) {
-  co_await grace_.whenOver();
-  for (;;) {
-    auto beganMs = clock_.bootMs();
-    auto tried = co_await attempt(step());
-    KJ_IF_MAYBE(e, tried.failure) {
-      if (!mayRetry(*e)) kj::throwFatalException(kj::mv(*e));
-    }
-    // Clients get at least half of the time.
-    auto pauseMs = tried.value.orDefault(false) ? clock_.bootMs() - beganMs : kBackgroundIdleMs;
-    co_await clock_.timer().afterDelay(kj::min(pauseMs, kBackgroundIdleMs) * kj::MILLISECONDS);
   }
 }
 

@@ -1,11 +1,13 @@
 #pragma once
-// Wires the objects that serve clients at the leader, runs their background work, and routes each
-// RPC to its handler. README.md lists them.
+// Wires the objects that serve clients at the leader, and routes each RPC to its handler.
+// README.md lists them.
 //
 // Thread: the loop's. Owner: Leader, for one term; dropping it fails every call in flight.
 // Invariant: a reply leaves only when the log lists what it grants (S9).
 
+#include "nameserver/blocks/block_surveys.h"
 #include "nameserver/cluster/cluster.h"
+#include "nameserver/session/background_work.h"
 #include "nameserver/session/base/fair_queue.h"
 #include "nameserver/session/calls/block_maps.h"
 #include "nameserver/session/calls/client_recovery.h"
@@ -28,7 +30,7 @@ namespace dfs {
 class Sessions final : private kj::TaskSet::ErrorHandler {
  public:
   Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
-           uint64_t predecessorMs = 0, FormatUpgrade upgrade = {});
+           BlockSurveys& surveys, uint64_t predecessorMs = 0, FormatUpgrade upgrade = {});
   // predecessorMs: bootMs; no earlier leader has extended a right that began later (S10). 0: it may have just now.
   ~Sessions() noexcept(false);
   KJ_DISALLOW_COPY(Sessions);
@@ -47,7 +49,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   bool serving() { return grace_.isOver(); }
   kj::Promise<void> whenServing() { return grace_.whenOver(); }
   kj::Promise<void> failed() { return failed_.addBranch(); }
-  // Throws if background work has failed; the process must end.
+  // Throws if one of its tasks has failed; the process must end.
 
   // --- for administration
   kj::Promise<void> prepareHandover() { return caches_.prepareHandover(); }
@@ -60,8 +62,11 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   OrphanReaper& reaper() { return reaper_; }
   TailTrimmer& tails() { return tails_; }
   HoleAudit& holes() { return holes_; }
-  BlockVisitor& policyAudit() { return policyAudit_; }
-  BlockVisitor& coldSelector() { return coldSelector_; }
+  bool isLeased(InodeId file) { return bool(leases_.table().holder(file)); }
+  void askBack(InodeId file) { leases_.askBack(file); }
+  BackgroundWork::Parts upkeep() {
+    return {grace_, snapshotFence_, tails_, holes_, reaper_, freeSpace_, quotas_, snapshots_};
+  }
 
   // --- for status and metrics
   struct Counters {
@@ -88,9 +93,8 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   class NameServerRouter;
   class SessionRouter;
 
-  void startBackgroundWork(uint64_t predecessorMs);
+  void startTasks(uint64_t predecessorMs);
   Task<void> tickForever();
-  Task<void> repeat(kj::Function<kj::Promise<bool>()> step);  // true: there is more to do
   void taskFailed(kj::Exception&& exception) override;
 
   Clock& clock_;
@@ -115,13 +119,11 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   LockService locks_;
   QuotaLedger ledger_;
   QuotaAdmission quotaAdmission_;
-  OldDataMeter oldData_;
+  OldDataMeter& oldData_;
   QuotaService quotas_;
   SnapshotService snapshots_;
   OffsiteService offsite_;
   LimitService limits_;
-  PolicyAudit policyAudit_;
-  ColdSelector coldSelector_;
   PolicyService policies_;
   SnapshotFence snapshotFence_;
   RestoredBlocks restoredBlocks_;

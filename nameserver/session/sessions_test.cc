@@ -199,8 +199,7 @@ TEST(Sessions, S5OfTwoClaimsToOneLeaseTheLaterGrantWins) {
 TEST(Sessions, N6NobodyIsServedBeforeTheStoresWereHeard) {
   World w;
   w.cluster.witnesses = kj::heap<Gate>();
-  w.sessions = nullptr;
-  w.sessions = kj::heap<Sessions>(w.process->env, w.queries, w.replicator, w.cluster);
+  w.beginTerm();
   EXPECT_EQ(w.attach(w.a), Errno::OK);
   auto made = w.create(w.a, "f").eagerlyEvaluate(nullptr);
   w.world.pass(1000);

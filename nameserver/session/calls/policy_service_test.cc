@@ -53,6 +53,7 @@ struct PolicyCalls : World {
   explicit PolicyCalls(bool reservesQuota = true) {
     kv.beforeWrite = [this](auto table, auto key, auto& next) {
       sessions->beforeWrite(table, key, next);
+      surveys->beforeWrite(table, key, next);
     };
     addPools(*this);
     directory = made(*this, 1, "d", schema::Kind::DIRECTORY);
@@ -112,7 +113,7 @@ struct PolicyCalls : World {
     return request.send().wait(world.scope);
   }
   std::optional<HealthSentence> scannedHealth() {
-    scanRequested(sessions->policyAudit(), kv, world.scope);
+    scanRequested(surveys->policies, kv, world.scope);
     for (auto& one : sessions->health()) {
       if (one.code == "POLICY_NOT_MET") return one;
     }

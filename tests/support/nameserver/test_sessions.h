@@ -221,13 +221,27 @@ struct Backend {
 };
 
 struct World : Backend {
+  kj::Own<BlockSurveys> surveys;
   kj::Own<Sessions> sessions;
+  kj::Own<BackgroundWork> background;
 
   explicit World(uint32_t keepDays = 0) : Backend(keepDays) { start(); }
   void start() {
     cluster.witnesses->open();
+    beginTerm();
+  }
+  void endTerm() {
+    background = nullptr;
     sessions = nullptr;
-    sessions = kj::heap<Sessions>(process->env, queries, replicator, cluster);
+    surveys = nullptr;
+  }
+  void beginTerm() {
+    endTerm();
+    ColdSelector::Leases leases{[this](InodeId file) { return sessions->isLeased(file); },
+                                [this](InodeId file) { sessions->askBack(file); }};
+    surveys = kj::heap<BlockSurveys>(process->env, queries, cluster, kj::mv(leases));
+    sessions = kj::heap<Sessions>(process->env, queries, replicator, cluster, *surveys);
+    background = kj::heap<BackgroundWork>(process->env.clock, sessions->upkeep(), surveys->oldData);
   }
   void restart() {
     replicator.termNumber += 1;
