@@ -12,8 +12,10 @@ interface Admin {
   view @1 () -> (view :T.View);
   resolve @2 (path :Data) -> (err :T.Errno, attr :T.Attr);
   # From the root, symlinks not followed.
-  rows @3 (ino :UInt64, first :UInt64, count :UInt32) -> (err :T.Errno, rows :List(T.Row), atEnd :Bool, policy :T.StoragePolicy);
+  rows @3 (ino :UInt64, first :UInt64, count :UInt32) -> (err :T.Errno, rows :List(T.Row), atEnd :Bool, policy :T.StoragePolicy,
+      coldAboveBytes :UInt32 = 0xffffffff);
   # As published; recalls nothing. policy: the one that applies to the file, in the answer for `first` 0; absent: the default.
+  # coldAboveBytes, likewise: longer blocks are due to be cold, so their class does not matter (J6).
   check @4 (cursor :Data) -> (problems :List(Problem), next :Data, inodes :UInt64, rows :UInt64);
   # One bounded piece of a check of the store against itself; empty `next`: that was the last.
   struct Problem { text @0 :Text; severity @1 :Severity; }

@@ -129,10 +129,10 @@ interface Session {
   readlink @5 (ino :UInt64, unconfirmed :Bool) -> (err :T.Errno, target :Data);
   rows @6 (ino :UInt64, first :UInt64, count :UInt32, unconfirmed :Bool, saved :Bool)
       -> (err :T.Errno, size :UInt64, rows :List(T.Row), dataVersion :T.DataVersion, view :UInt64,
-          keep :Keep, policy :T.StoragePolicy, blockBytes :UInt32);
+          keep :Keep, policy :T.StoragePolicy, blockBytes :UInt32, coldAboveBytes :UInt32 = 0xffffffff);
   # One answer holds all that a read without a lease needs (C9). Rows with first <= index <
   # first + count, at most kRowsPerAnswerMax. Recalls another session's `exclusive` first. keep.attr: size and rows.
-  # saved: nobody is recalled, and nothing may be kept. Only then the answer has the file's policy and blockBytes. Older name servers ignore it.
+  # saved: nobody is recalled, and nothing may be kept. Only then the answer has the file's policy, blockBytes and coldAboveBytes (as in Admin.rows). Older name servers ignore it.
 
   apply @7 (command :C.Command, forgot :List(UInt64), granted :List(Claim), own :Bool, wantsParent :Bool)
       -> (err :T.Errno, outcome :C.Outcome, attr :T.Attr, parent :T.Attr, grant :Grant,
@@ -155,9 +155,11 @@ interface Session {
   # Acknowledges a grant: no recall is sent before (G5).
   release @10 (leases :List(Release)) -> (err :T.Errno);
   # Gives leases up: all published. `pinned`: the kernel still knows the inode (G4).
-  struct Release { ino @0 :UInt64; sequence @1 :UInt64; pinned @2 :Bool; }
-  releasing @11 (ino :UInt64, sequence :UInt64, waitsFor :Text) -> (err :T.Errno);
+  struct Release { ino @0 :UInt64; sequence @1 :UInt64; pinned @2 :Bool; suspended @3 :Bool; }
+  # suspended: the file has writes that are not committed, and will be replayed (G17).
+  releasing @11 (ino :UInt64, sequence :UInt64, waitsFor :Text) -> (err :T.Errno, maySuspend :Bool);
   # Once a second while a recall's work goes on (G5); waitsFor: "chain 12", for `dfs status`.
+  # maySuspend: the lease is wanted even without the writes that wait for a chain which is down (G17).
   unpin @12 (inos :List(UInt64)) -> (err :T.Errno);
   # FORGET of inodes that stillUsed said were pinned.
 
@@ -268,7 +270,9 @@ interface Session {
       -> (err :T.Errno, snapshots :List(Snapshot), next :UInt64, schedules :List(SnapshotSchedule), settings :DirectorySettings);
   # Newest first: those in the directory's `.snap`, or with `below` those of its whole tree that the user can reach. schedules: its own.
   # settingsOf: a directory that may have been removed; then `settings` is the answer, and is absent if they are unknown (F8).
-  changeSnapshots @38 (credentials :T.Credentials, change :C.SnapshotChange) -> (err :T.Errno, created :Snapshot, pin :PinHandle);
+  changeSnapshots @38 (credentials :T.Credentials, change :C.SnapshotChange) -> (err :T.Errno, created :Snapshot, pin :PinHandle,
+      suspendedFiles :UInt32, suspendedPaths :List(Data));
+  # suspendedFiles: so many lack writes in the created snapshot (G17). The paths of some of them, from its directory.
   # A pin is renewed by repeating it. `created` then has only the snapshot's time.
 
   # Differences, mirrors and backups (E). Older name servers know none of these calls.
@@ -530,5 +534,6 @@ interface Callback {
     size @0 :UInt64;
     allocated @1 :UInt64;
     mtime @2 :T.Time;  # of the last write; absent: that is committed
+    isStuck @3 :Bool;  # a chain is down, so a recall would not end. Only then may `size` differ from the committed one
   }
 }

@@ -45,6 +45,8 @@ struct Update {
                              # clearFrom says how much is copied
   hole @12 :Span;            # becomes zeros, and units left all zeros lose their space. It does not lengthen the block
   allocate @13 :Span;        # holes that it touches get space (R9). It lengthens the block to its end
+
+  background @14 :Bool;      # it could go elsewhere, so it gets NO_SPACE below the floor of H14; older daemons take it
 }
 
 struct Write {
@@ -143,7 +145,7 @@ interface BlockReplica {
 
   install @1 (at :At, state :BlockState, offset :UInt32, data :Data, sums :List(UInt64), last :Bool,
               request :T.RequestId, requestVersion :UInt64, hole :UInt32, sharing :List(SharedUnits), allocated :Data,
-              manifest :Data)
+              manifest :Data, background :Bool)
       -> (err :T.Errno, stamps :List(Stamp), acceptsHoles :Bool, shared :Data);
   # A whole block in pieces, in order; it replaces what is here with `last`. request: the update that
   # is part of these bytes, if any, so that its repeat is known.
@@ -174,7 +176,7 @@ interface BlockReplica {
   # All of the chain has been sent in this epoch: make it durable (Y6) and tell the name server that
   # this member can serve.
 
-  reserve @6 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, clearFrom :UInt32, update :Update)
+  reserve @6 (at :At, block :UInt64, offset :UInt32, bytes :UInt32, clearFrom :UInt32, update :Update, background :Bool)
       -> (err :T.Errno, roomy :Bool);
   # Makes room for an update here and at all members after this one, before any applies it (C8).
   # NO_SPACE: nowhere. roomy: this member and all after it have so much free that the head may leave
@@ -221,10 +223,12 @@ interface Fragments {
   upload @3 () -> (upload :Upload);
   interface Upload {
     append @0 (data :Data) -> ();
-    finish @1 (at :At, sequence :UInt64, manifest :Data, position :UInt8, sealed :Bool) -> (err :T.Errno);
+    finish @1 (at :At, sequence :UInt64, manifest :Data, position :UInt8, sealed :Bool, room :Room) -> (err :T.Errno);
     # CORRUPT: the bytes do not match the manifest. EXIST: a fragment with another manifest is in its place. NO_SPACE.
   }
+  enum Room { any @0; aboveFloor @1; borrowed @2; }  # that it may take (H14); the last is of the reserve too
   seal @4 (at :At, sequence :UInt64, ref :Ref, sealed :Bool) -> (err :T.Errno);
+  # Unsealing applies to the block's fragment whatever its manifest; older daemons compare that.
   remove @5 (at :At, sequence :UInt64, refs :List(Ref)) -> (err :T.Errno);
   # At most kBlocksPerReclaimMax, of one chain. Absent ones count as removed.
 
@@ -232,6 +236,18 @@ interface Fragments {
   # To a member of the chain: it serves in that epoch, and all that it has applied is on its disk.
   suspect @7 (at :At, block :UInt64) -> ();
   # To the head: a fragment of this block is missing or bad.
+
+  struct Range {
+    # Of the smallest size in C15 (Z7).
+    first @0 :UInt64;       # block id
+    digest @1 :UInt64;      # of the member's fragments in it; 0: it has none
+    chainState @2 :UInt64;  # not 0: a head has found just these to be right for its blocks in that state
+    coldBlocks @3 :UInt32;  # as it has counted them then
+  }
+  summary @8 (at :At, sequence :UInt64, above :Ref, upTo :UInt64) -> (err :T.Errno, ranges :List(Range), upTo :UInt64);
+  # Ordered like `list`. The ranges with fragments or a chainState, ascending, up to the answer's `upTo`. NOT_SUP: it has no digests.
+  confirm @9 (at :At, above :Ref, upTo :UInt64, ranges :List(Range)) -> ();
+  # Replaces the chainStates between these ids. Older daemons know neither call.
 }
 
 interface StoreDoor {

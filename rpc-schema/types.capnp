@@ -128,6 +128,8 @@ struct PolicyOutlook {
   diskFailures @3 :UInt8;
   hostFailures @4 :UInt8;
   obstacle @5 :Text;
+  zoneFailures @6 :UInt8;
+  hasZones @7 :Bool;
 }
 
 struct Attr {
@@ -246,6 +248,7 @@ struct ColdOutlook {
   hostFailures @4 :UInt8;
   canHeal @5 :Bool;
   obstacle @6 :Text;
+  zoneFailures @7 :UInt8;
 }
 struct ColdCounts {
   coldBytes @0 :UInt64;
@@ -295,6 +298,7 @@ struct Node {
   maintainedUntil @13 :Int64;  # seconds since 1970: it is not replaced before
   machine @14 :Uuid;           # whose key it registered with last; set by the name server
   storageClass @15 :StorageClass;  # any: not known. A registration sets it only then (J1). Ignored below format 15
+  dutyForced @16 :Bool;        # its drain may take the space of history (H14). From format 17 on
 }
 
 struct View {
@@ -310,4 +314,5 @@ struct View {
   format @9 :UInt32;            # of the metadata, also in a delta; 0: below 9
   stripes @10 :List(Stripe);    # only for a store: all stripes of those of `chains` of which it is a member or a latecomer
   latecomers @11 :List(Latecomer);  # likewise
+  reservesSsds @12 :Bool;       # some policy names that class (H14); also in a delta
 }

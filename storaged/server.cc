@@ -193,7 +193,7 @@ Task<void> StorageServer::Impl::assemble() {
   setAside = kj::heap<SetAsideService>(keeper, *store, shelf);
   co_await shelf.load();
   co_await bad->load();
-  co_await cold->fragments.load();
+  co_await cold->memo.load();
   scrub = kj::heap<Scrub>(env, *store, *locks, *bad, pace, backups, options.scrubSec);
   strays = kj::heap<Strays>(env, keeper, *store, *locks,
                             [this](ChainId id, std::vector<BlockId> blocks) {
@@ -338,6 +338,7 @@ bool StorageServer::Impl::nothingOpen() {
 }
 
 Task<void> StorageServer::Impl::stop() {
+  if (cold.get() != nullptr && broken.empty()) co_await cold->memo.save();
   bool registered = heartbeat.get() != nullptr && heartbeat->registered();
   bool clean = heartbeat.get() != nullptr && nothingOpen();
   servers.clear();

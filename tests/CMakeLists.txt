@@ -44,7 +44,7 @@ target_link_libraries(wire_bench PRIVATE dfs_common)
 add_executable(placement_bench EXCLUDE_FROM_ALL bench/placement_bench.cc)
 target_link_libraries(placement_bench PRIVATE dfs_sim)
 add_executable(store_bench EXCLUDE_FROM_ALL bench/store_bench.cc)
-target_link_libraries(store_bench PRIVATE dfs_replica)
+target_link_libraries(store_bench PRIVATE dfs_cold)
 add_executable(loader EXCLUDE_FROM_ALL bench/loader.cc)
 target_link_libraries(loader PRIVATE dfs_transfer)
 

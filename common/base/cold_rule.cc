@@ -52,8 +52,8 @@ void toWire(const ColdRule& rule, schema::ColdRule::Builder b) {
 }
 
 ColdOutlook fromWire(schema::ColdOutlook::Reader r) {
-  return {fromWire(r.getCode()), r.getBytes(),   r.getBytesFree(),      r.getDiskFailures(),
-          r.getHostFailures(),   r.getCanHeal(), r.getObstacle().cStr()};
+  return {fromWire(r.getCode()), r.getBytes(),   r.getBytesFree(),       r.getDiskFailures(),
+          r.getHostFailures(),   r.getCanHeal(), r.getObstacle().cStr(), r.getZoneFailures()};
 }
 
 void toWire(const ColdOutlook& outlook, schema::ColdOutlook::Builder b) {
@@ -62,6 +62,7 @@ void toWire(const ColdOutlook& outlook, schema::ColdOutlook::Builder b) {
   b.setBytesFree(outlook.bytesFree);
   b.setDiskFailures(outlook.diskFailures);
   b.setHostFailures(outlook.hostFailures);
+  b.setZoneFailures(outlook.zoneFailures);
   b.setCanHeal(outlook.canHeal);
   b.setObstacle(outlook.obstacle.c_str());
 }

@@ -42,6 +42,7 @@ struct ColdOutlook {
   uint8_t diskFailures = 0, hostFailures = 0;  // that lose no cold data
   bool canHeal = false;                        // after the loss of a machine, without a new one
   std::string obstacle;  // why the rule cannot be met, and what to do; empty: it can
+  uint8_t zoneFailures = 0;
 };
 
 struct ColdCounts {

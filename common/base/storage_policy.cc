@@ -21,8 +21,8 @@ void toWire(const StoragePolicy& policy, schema::StoragePolicy::Builder b) {
 }
 
 PolicyOutlook fromWire(schema::PolicyOutlook::Reader r) {
-  return {r.getReplicas(),     r.getBytes(),        r.getBytesFree(),
-          r.getDiskFailures(), r.getHostFailures(), r.getObstacle().cStr()};
+  return {r.getReplicas(),     r.getBytes(),           r.getBytesFree(),    r.getDiskFailures(),
+          r.getHostFailures(), r.getObstacle().cStr(), r.getZoneFailures(), r.getHasZones()};
 }
 
 void toWire(const PolicyOutlook& outlook, schema::PolicyOutlook::Builder b) {
@@ -31,6 +31,8 @@ void toWire(const PolicyOutlook& outlook, schema::PolicyOutlook::Builder b) {
   b.setBytesFree(outlook.bytesFree);
   b.setDiskFailures(outlook.diskFailures);
   b.setHostFailures(outlook.hostFailures);
+  b.setZoneFailures(outlook.zoneFailures);
+  b.setHasZones(outlook.hasZones);
   b.setObstacle(outlook.obstacle.c_str());
 }
 

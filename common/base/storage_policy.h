@@ -33,9 +33,25 @@ struct StoragePolicy {
 
   bool isDefault() const { return *this == StoragePolicy(); }
   bool isValid() const;
-  bool accepts(PoolId pool) const {  // otherwise a block of that pool is misplaced
+  bool accepts(PoolId pool) const {  // for new blocks
     return pool.replicas == replicas &&
            (storageClass == StorageClass::ANY || pool.storageClass == storageClass);
+  }
+};
+
+inline constexpr uint32_t kNeverCold = UINT32_MAX;
+
+struct PlacementRule {
+  // Where the existing blocks of a file may lie. Any other is misplaced (J6).
+  StoragePolicy policy;
+  uint8_t clusterReplicas = 0;
+  uint32_t coldAboveBytes = kNeverCold;  // longer blocks are due to be cold, so any class will do
+
+  bool isMetBy(PoolId pool, uint32_t length) const {
+    auto count = [this](uint8_t replicas) { return replicas != 0 ? replicas : clusterReplicas; };
+    return count(pool.replicas) == count(policy.replicas) &&
+           (policy.storageClass == StorageClass::ANY || pool.storageClass == policy.storageClass ||
+            length > coldAboveBytes);
   }
 };
 
@@ -45,6 +61,8 @@ struct PolicyOutlook {
   uint64_t bytes = 0, bytesFree = 0;  // of file data; pools on the same disks share them
   uint8_t diskFailures = 0, hostFailures = 0;  // that lose no data
   std::string obstacle;  // why the policy cannot be met, and what to do; empty: it can
+  uint8_t zoneFailures = 0;  // likewise, if the cluster has zones
+  bool hasZones = false;
 };
 
 StoragePolicy fromWire(schema::StoragePolicy::Reader r);

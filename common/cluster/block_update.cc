@@ -67,6 +67,7 @@ BlockUpdate fromWire(schema::Update::Reader r, UpdateFields fields) {
   update.validEnd = extends ? update.clearFrom : kj::min(r.getValidEnd(), kBlockBytes);
   update.sync = r.getSync();
   update.punch = r.getPunch();
+  update.background = r.getBackground();
   return update;
 }
 
@@ -94,6 +95,7 @@ void toWire(const BlockUpdate& update, kj::ArrayPtr<const uint64_t> sums, Reques
   b.setBlock(update.block.value);
   b.setClearFrom(update.clearFrom);
   b.setValidEnd(update.validEnd);
+  b.setBackground(update.background);
   b.setBase(update.base.value);
   if (update.hole.bytes != 0) spanToWire(update.hole, b.initHole());
   if (update.allocate.bytes != 0) spanToWire(update.allocate, b.initAllocate());

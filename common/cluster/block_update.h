@@ -28,6 +28,7 @@ struct BlockUpdate {
   uint32_t validEnd = 0;                   // only the head uses it
   bool sync = false;
   bool punch = false;
+  bool background = false;
 
   static BlockUpdate write(uint32_t offset, kj::ArrayPtr<const kj::byte> data, bool punch = false) {
     return {.spans = {{offset, static_cast<uint32_t>(data.size())}}, .data = data, .punch = punch};

@@ -59,6 +59,7 @@ enum class Feature : uint8_t {
   COLD_DATA,
   OUTAGE_RECORDS,
   SCOPED_CAPABILITIES,
+  FORCED_DRAINS,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -103,6 +104,7 @@ constexpr uint32_t firstFormatWith(Feature feature) {
       return 16;
     case Feature::OUTAGE_RECORDS:
     case Feature::SCOPED_CAPABILITIES:
+    case Feature::FORCED_DRAINS:
       return 17;
   }
   return UINT32_MAX;

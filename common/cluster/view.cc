@@ -118,7 +118,8 @@ NodeInfo fromWire(schema::Node::Reader r) {
   node.http = text(r.getHttp());
   node.since = r.getSince();
   node.zone = text(r.getZone());
-  node.role = {r.getDuty(), r.getDutySince(), r.getDutyBytes(), r.getMaintainedUntil()};
+  node.role = {r.getDuty(), r.getDutySince(), r.getDutyBytes(), r.getMaintainedUntil(),
+               r.getDutyForced()};
   node.machine = fromWire(r.getMachine());
   node.storageClass = r.getStorageClass();
   return node;
@@ -139,6 +140,7 @@ void toWire(const NodeInfo& node, schema::Node::Builder b) {
   b.setZone(node.zone.c_str());
   b.setStorageClass(node.storageClass);
   b.setDuty(node.role.duty);
+  b.setDutyForced(node.role.isForced);
   b.setDutySince(node.role.sinceSec);
   b.setDutyBytes(node.role.bytes);
   b.setMaintainedUntil(node.role.maintainedUntilSec);
@@ -163,6 +165,7 @@ void update(View& view, schema::View::Reader r) {
   view.version = r.getVersion();
   view.cluster = fromWire(r.getCluster());
   view.format = r.getFormat();
+  view.reservesSsds = r.getReservesSsds();
   for (auto n : r.getNodes()) view.nodes[NodeId(n.getId())] = fromWire(n);
   for (auto c : r.getChains()) view.chains[ChainId(c.getId())] = fromWire(c);
   for (auto s : r.getStripes()) {
@@ -190,6 +193,7 @@ void toWire(const View& view, const Roster& roster, schema::View::Builder b) {
   b.setVersion(view.version);
   toWire(view.cluster, b.initCluster());
   b.setFormat(view.format);
+  b.setReservesSsds(view.reservesSsds);
   uint32_t i = 0;
   auto nodes = b.initNodes(static_cast<uint32_t>(view.nodes.size()));
   for (auto& [id, node] : view.nodes) toWire(node, nodes[i++]);
@@ -200,6 +204,14 @@ void toWire(const View& view, const Roster& roster, schema::View::Builder b) {
   auto sessions = b.initSessions(static_cast<uint32_t>(view.sessions.size()));
   for (auto session : view.sessions) sessions.set(i++, session.value);
   if (roster.mode != SecurityMode::OPEN) toWire(roster, b.initRoster());
+}
+
+uint8_t View::clusterReplicas() const {
+  uint8_t replicas = 0;
+  for (const auto& [id, one] : chains) {
+    if (one.pool.replicas == 0) replicas = std::max(replicas, one.replicas);
+  }
+  return replicas;
 }
 
 }  // namespace dfs

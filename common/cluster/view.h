@@ -75,6 +75,7 @@ struct NodeRole {
   int64_t sinceSec = 0;
   uint64_t bytes = 0;
   int64_t maintainedUntilSec = 0;
+  bool isForced = false;  // its drain
   bool operator==(const NodeRole&) const = default;
 };
 
@@ -109,6 +110,9 @@ struct View {
   std::set<Uuid> removed;  // stores that are refused; only the name server knows them
   Roster roster = {};
   uint32_t format = 0;  // of the metadata; 0: below 9
+  bool reservesSsds = false;  // a policy names that class, so others leave it room (H14)
+
+  uint8_t clusterReplicas() const;  // walks the chains; 0: there is none
 
   const ChainInfo* chain(ChainId id) const;  // null: none
   const NodeInfo* node(NodeId id) const;     // null: none

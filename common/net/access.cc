@@ -74,8 +74,8 @@ class MethodTable {
     add<schema::StoreDoor>(members, {"storage", "admin"});
     add<schema::StoreDoor>(clients, {"via"});
     add<schema::StoreDoor>(servers, {"replica", "fragments"});
-    add<schema::Fragments>(
-        servers, {"read", "manifest", "list", "upload", "seal", "remove", "syncChain", "suspect"});
+    add<schema::Fragments>(servers, {"read", "manifest", "list", "upload", "seal", "remove",
+                                     "syncChain", "suspect", "summary", "confirm"});
     add<schema::Fragments::Upload>(servers, {"append", "finish"});
     add<schema::StorageDaemon>(members,
                                {"read", "write", "sync", "readSmall", "writeSmall", "update"});

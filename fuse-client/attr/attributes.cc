@@ -53,7 +53,8 @@ Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t ti
     file = kj::addRef(*found);
     file->kernel().threadReturned(tid);
     bool waits = purpose == AttrPurpose::OWN || !file->mayReportEarlyWrites(tid);
-    if (waits && !passesWrites(*file, purpose)) co_await file->io().done(Which::WRITES);  // V1
+    if (waits && !passesWrites(*file, purpose))
+      co_await unlessStuck(*file, purpose, file->io().done(Which::WRITES));  // V1
   }
   kj::Own<LeaseUse> standstill;
   for (uint32_t tries = 0;; ++tries) {
@@ -113,7 +114,17 @@ Task<Outcome<Attr>> Attributes::deliver(Attr attr, DataVersion version, uint64_t
     auto told = co_await besideWrites(kj::addRef(*file), attr, asked, purpose);
     if (told) co_return kj::mv(*told);
   }
-  co_await file->io().done(Which::EARLY);  // size and times are not known before
+  // Size and times are not known before.
+  co_await unlessStuck(*file, purpose, file->io().done(Which::EARLY));
+  if (passesStuck(*file, purpose)) {
+    file->putWithStuckWrites(attr);
+    if (file->isOpen()) {
+      co_await kernel.invalidateAttributes();
+    } else {
+      kernel.attributesSent(attr);
+    }
+    co_return kj::mv(attr);
+  }
   if (file->recovering()) {
     if (purpose != AttrPurpose::LISTING) co_await file->recovered();
     co_return Errno::STALE;
@@ -134,6 +145,22 @@ Task<Outcome<Attr>> Attributes::deliver(Attr attr, DataVersion version, uint64_t
     kernel.attributesSent(target->attr);
   }
   co_return kj::mv(target->attr);
+}
+
+bool Attributes::passesStuck(File& file, AttrPurpose purpose) {
+  if (!isForStat(purpose)) return false;
+  return file.isSuspended() ||
+         (!file.recovering() && file.io().any(Which::WRITES) && file.isStuck(session_.pools()));
+}
+
+Task<void> Attributes::whenStuck(kj::Own<File> file, AttrPurpose purpose) {
+  while (!passesStuck(*file, purpose))
+    co_await session_.clock().timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+}
+
+kj::Promise<void> Attributes::unlessStuck(File& file, AttrPurpose purpose, kj::Promise<void> work) {
+  if (!isForStat(purpose) || !file.io().any(Which::WRITES)) return work;
+  return work.exclusiveJoin(whenStuck(kj::addRef(file), purpose));
 }
 
 bool Attributes::isForStat(AttrPurpose purpose) const {
@@ -272,6 +299,7 @@ uint64_t Attributes::timeoutMs(Attr& attr) {
     KJ_IF_MAYBE(file, files_.find(attr.ino)) {
       own = file->held() && !file->lease().recalled();
       asks |= file->isOpen() && accesses_.due(attr.ino);
+      asks |= file->isSuspended() || (!file->isOpen() && !file->io().allAnswered());
       asks |= files_.failsSomeReads(*file);  // cached pages would serve them
     }
     if (asks || (!own && !cache_.isAttributes(attr.ino, attr.ctime))) return 0;

@@ -48,6 +48,9 @@ class Attributes {
  private:
   using Which = PendingIo::Which;
 
+  bool passesStuck(File& file, AttrPurpose purpose);  // its writes wait for a chain (G17)
+  Task<void> whenStuck(kj::Own<File> file, AttrPurpose purpose);
+  kj::Promise<void> unlessStuck(File& file, AttrPurpose purpose, kj::Promise<void> work);
   bool isForStat(AttrPurpose purpose) const;  // of the kernel, which asks again before it reads
   bool passesWrites(File& file, AttrPurpose purpose) const;
   Task<std::optional<Attr>> besideWrites(kj::Own<File> file, Attr attr, uint64_t asked,

@@ -25,6 +25,7 @@ Task<Outcome<Attr>> Truncator::resize(kj::Own<File> file, SetAttr set, bool open
     leased.beginChange();
     if (use.ok()) {
       auto err = co_await leased.commit();  // also fails if the lease was lost while locking
+      if (err != Errno::OK && file->isSuspended()) continue;
       if (err != Errno::OK) co_return err;
     }
     oldSize = co_await leased.resize(set.to.size, fill, set.onlyEra);

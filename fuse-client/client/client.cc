@@ -60,7 +60,7 @@ Client::Client(Env& env, VfsOptions options)
       leases_(env, session_, cache_, directoryLeases_, mutations_, metadata_, files_, flusher_,
               tasks_),
       recalls_(env, session_, storage_, kernel_, oplog_, directoryLeases_, metadata_, accesses_,
-               files_, flusher_, leases_, tasks_),
+               blockIds_, files_, flusher_, leases_, tasks_),
       bulkRelease_(env.clock, directoryLeases_, files_, flusher_, recalls_, tasks_),
       reader_(env, session_, storage_.reader(), cache_, metadata_, files_.recentWrites(), tasks_,
               options_.readOnly ? nullptr : &leases_, options_.readAheadPieceBytes),
@@ -87,7 +87,7 @@ Client::Client(Env& env, VfsOptions options)
       openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, attributes_, setter_,
                  options_),
       reads_(session_, files_, reader_, seeker_, attributes_, openFiles_),
-      writes_(files_, flusher_, syncer_, writer_, allocator_, copier_, refs_, openFiles_, tasks_),
+      writes_(files_, syncer_, writer_, allocator_, copier_, refs_, openFiles_, tasks_),
       lockCalls_(session_.clock(), soft_, cache_, metadata_, files_, locks_, openFiles_),
       lookups_(kernel_, cache_, directoryLeases_, listAhead_, metadata_, accesses_, files_,
                attributes_, refs_, tasks_),
@@ -145,6 +145,7 @@ Client::Client(Env& env, VfsOptions options)
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);
   mutations_.setListener(recalls_);
+  recalls_.setListener(recovery_);
   cache_.limit(options_.memoryBytes / 2 / kBytesPerName);
 }
 

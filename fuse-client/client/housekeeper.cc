@@ -41,6 +41,7 @@ void Housekeeper::sweep() {
   bool tight = files_.size() > memoryBytes_ / kBytesPerFile;
   auto unsavedSinceMs = oplog_.oldestMs();
   for (auto file : files_.all()) {
+    recalls_.discardIfStuck(*file);
     files_.recordRisk(*file);
     auto& journal = file->contents().journal();
     if (!journal.empty()) unsavedSinceMs = kj::min(unsavedSinceMs, journal.firstMs());

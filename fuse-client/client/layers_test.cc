@@ -129,8 +129,8 @@ struct DataPath : SessionAlone {
   Flusher flusher{session,  storage.syncer(), kernel, oplog, mutations,
                   blockIds, accesses,         files,  *tasks};
   FileLeases leases{env, session, cache, directories, mutations, metadata, files, flusher, *tasks};
-  LeaseRecalls recalls{env,      session,  storage, kernel,  oplog,  directories,
-                       metadata, accesses, files,   flusher, leases, *tasks};
+  LeaseRecalls recalls{env,      session,  storage, kernel,  oplog,  directories, metadata,
+                       accesses, blockIds, files,   flusher, leases, *tasks};
   Reader reader{env, session, storage.reader(), cache, metadata, files.recentWrites(), *tasks};
   BlockWriter blocks{env, session, storage, kernel, oplog, metadata, blockIds, credits, files};
 };

@@ -97,6 +97,14 @@ void Contents::abandonProvisional(uint64_t epoch) {
   });
 }
 
+std::set<ChainId> Contents::unsyncedChains() const {
+  std::set<ChainId> chains;
+  for (const auto* writes : {&unsynced_, &syncing_}) {
+    for (const auto& [stamp, number] : *writes) chains.insert(stamp.chain);
+  }
+  return chains;
+}
+
 std::vector<ChainId> Contents::beginSync() {
   syncing_.merge(unsynced_);
   unsynced_.clear();

@@ -13,6 +13,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 
 namespace dfs {
 
@@ -71,6 +72,7 @@ class Contents {
   }
   uint64_t dirtySinceMs() const { return dirtySinceMs_; }
   void restartDirtyTimer(uint64_t nowMs) { dirtySinceMs_ = dirty() ? nowMs : 0; }
+  std::set<ChainId> unsyncedChains() const;
   std::vector<ChainId> beginSync();  // of the writes so far. One at a time; it may be abandoned
   bool endSync(const SyncStamps& synced);  // false: some of them are lost (Y3)
   bool mayHaveLostWrites(

@@ -78,6 +78,13 @@ FifoLock& File::blockLock(uint64_t index) {
   return *lock;
 }
 
+bool File::isStuck(ViewPools& pools) const {
+  if (!held()) return false;
+  auto isDown = [&pools](ChainId chain) { return pools.isDown(chain); };
+  return storeRequests_.anyStuck(pools, contents_.policy()) ||
+         std::ranges::any_of(contents_.unsyncedChains(), isDown);
+}
+
 // --- handles and their errors ---
 
 void File::opened(FileHandle handle, int flags) {
@@ -128,7 +135,26 @@ void File::beginRecovery(uint64_t era) {
 
 void File::endRecovery() {
   recovering_ = false;
+  suspendedAs_ = nullptr;
   recoveryEnded_.wake();
+}
+
+void File::noteSuspended() {
+  auto attr = kj::heap<Attr>();
+  putWithStuckWrites(*attr);
+  suspendedAs_ = kj::mv(attr);
+}
+
+void File::putWithStuckWrites(Attr& attr) const {
+  if (!isSuspended()) {
+    contents_.putInto(attr);
+    attr.size = io_->answeredEnd(map().size());
+    return;
+  }
+  attr.size = suspendedAs_->size;
+  attr.allocated = suspendedAs_->allocated;
+  attr.mtime = suspendedAs_->mtime;
+  attr.ctime = std::max(attr.ctime, suspendedAs_->ctime);
 }
 
 kj::Promise<void> File::recovered() {

@@ -13,6 +13,7 @@
 #include "fuse-client/file/growth.h"
 #include "fuse-client/file/kernel_file.h"
 #include "fuse-client/file/known_xattrs.h"
+#include "fuse-client/file/store_requests.h"
 #include "fuse-client/file/write_errors.h"
 #include "fuse-client/kernel/inode_map.h"
 #include "fuse-client/meta/file_lease.h"
@@ -45,6 +46,7 @@ class File final : public kj::Refcounted {
   const Contents& contents() const { return contents_; }
   const BlockMap& map() const { return contents_.map(); }
   bool dirty() const { return contents_.dirty(); }
+  bool isWritten() const { return dirty() || io_->any(PendingIo::Which::WRITES); }
   Contents takeContents() { return std::exchange(contents_, {}); }  // when the lease ends
 
   // What the name server has sent.
@@ -72,6 +74,8 @@ class File final : public kj::Refcounted {
 
   // --- work in progress
   PendingIo& io() { return *io_; }
+  StoreRequests& storeRequests() { return storeRequests_; }
+  bool isStuck(ViewPools& pools) const;  // its lease cannot be released until a chain serves again
   const FifoLock& publishing() const { return publishing_; }
   Appends& appends() { return appends_; }
   DirectWrites& directWrites() { return directWrites_; }
@@ -119,6 +123,9 @@ class File final : public kj::Refcounted {
   void beginRecovery(uint64_t era);
   void endRecovery();
   kj::Promise<void> recovered();
+  void noteSuspended();  // before its contents are taken for a recovery (G17)
+  bool isSuspended() const { return suspendedAs_.get() != nullptr; }  // until that ends
+  void putWithStuckWrites(Attr& attr) const;  // size, space and times. REQUIRES: that, or the lease
   bool unlinked() const {
     return unlinked_;
   }  // as far as this mount knows: its writes are not worth a copy
@@ -164,6 +171,7 @@ class File final : public kj::Refcounted {
   FifoLock ops_;         // the I/O lock: most writes share it
   FifoLock publishing_;  // the commit lock: one publish, or command after one, at a time
   std::map<uint64_t, kj::Own<FifoLock>> blockLocks_;
+  StoreRequests storeRequests_;
   Appends appends_;
   DirectWrites directWrites_;
   uint64_t changes_ = 0;
@@ -180,6 +188,7 @@ class File final : public kj::Refcounted {
   bool recovering_ = false;
   uint64_t recoveryEra_ = 0;
   Signal recoveryEnded_;
+  kj::Own<Attr> suspendedAs_;
   bool unlinked_ = false;
   std::optional<uint64_t> changesAtUnlink_;  // at the first change of its links here
   InodeMap::Name lastName_;

@@ -72,7 +72,7 @@ Task<Outcome<kj::Own<LeaseUse>>> FileLeases::exclusive(kj::Own<File> file, bool 
 Task<Outcome<kj::Own<LeaseUse>>> FileLeases::useLease(kj::Own<File> file, bool append) {
   for (;;) {
     file->touch();
-    bool rest = append && file->appends().expectsRest() &&
+    bool rest = append && file->appends().expectsRest() && !file->lease().isSuspended() &&
                 env_.clock.bootMs() < file->lease().recalledAtMs() + kSplitAppendMsMax;
     if (file->held() && (!file->lease().leaving() || rest)) {
       if (session_.leaseValid()) co_return file->lease().use();

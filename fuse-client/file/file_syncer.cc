@@ -20,10 +20,13 @@ Task<Errno> FileSyncer::fsync(InodeId ino, bool dataOnly) {
   if (kernel_.inodes().kind(ino) == schema::Kind::DIRECTORY) co_return co_await oplog_.durable();
   for (;;) {
     auto era = session_.era();
+    uint64_t suspensions = 0;
     KJ_IF_MAYBE(file, files_.find(ino)) co_await file->recovered();
+    KJ_IF_MAYBE(file, files_.find(ino)) suspensions = file->lease().suspensions();
     auto err = co_await fsyncOnce(ino, dataOnly);
     bool recovers = false;
-    KJ_IF_MAYBE(file, files_.find(ino)) recovers = file->recoveryEra() > era;
+    KJ_IF_MAYBE(file, files_.find(ino))
+      recovers = file->recoveryEra() > era || file->lease().suspensions() > suspensions;
     if (!recovers) co_return err;
   }
 }

@@ -36,8 +36,11 @@ kj::Promise<void> Flusher::commitCharged(InodeId quota) {
 Task<Errno> Flusher::publishForName(kj::Own<File> file) {
   auto losses = file->losses();
   auto err = Errno::OK;
-  for (uint64_t era = 0; era != session_.era();) {
+  auto& lease = file->lease();
+  for (uint64_t era = 0, suspensions = 0;
+       era != session_.era() || suspensions != lease.suspensions();) {
     era = session_.era();
+    suspensions = lease.suspensions();
     co_await file->recovered();
     err = co_await publish(kj::addRef(*file));
   }
@@ -57,6 +60,7 @@ Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
   kj::Own<FifoLock::Hold> hold;
   if (lock) hold = co_await file->publishing_.alone();
   if (!file->held() || !file->dirty()) co_return Errno::OK;
+  if (file->lease().isSuspended()) co_return Errno::IO;
   LeaseGuard guard(*file);
   auto& contents = file->contents_;
   // What is published was there before the sync began: later writes are the next one's.
@@ -84,7 +88,10 @@ Task<Errno> Flusher::syncStores(LeaseGuard& guard) {
   auto& file = guard.file();
   auto chains = file.contents_.beginSync();
   if (chains.empty()) co_return Errno::OK;
-  auto synced = co_await guard.wait(storage_.sync(kj::mv(chains)));
+  kj::Promise<Outcome<SyncStamps>> syncing = storage_.sync(kj::mv(chains));
+  // Dropping a sync is safe at any time.
+  auto synced = co_await guard.wait(syncing.exclusiveJoin(
+      file.lease().whenSuspended().then([]() { return Outcome<SyncStamps>(Errno::IO); })));
   if (!synced.ok()) co_return synced.err();
   if (file.contents_.endSync(*synced)) co_return Errno::OK;
   co_return rollBack(file, "its storage daemons lost what they had not synced");  // Y3
@@ -189,6 +196,7 @@ kj::Promise<Errno> Flusher::verifyWrites(kj::Own<File> file) {
 Task<Errno> Flusher::saveBytes(kj::Own<File> file) {
   auto hold = co_await file->publishing_.alone();
   if (!file->held()) co_return Errno::OK;  // given back meanwhile, with all that was written synced
+  if (file->lease().isSuspended()) co_return file->dirty() ? Errno::IO : Errno::OK;
   LeaseGuard guard(*file);
   auto& contents = file->contents_;
   bool inPlace = contents.onlyOverwritten();

@@ -20,8 +20,8 @@ bool isReportable(File* file, uint64_t sequence) {
 
 LeaseRecalls::LeaseRecalls(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
                            OpLog& oplog, DirectoryLeases& directoryLeases, MetadataClient& metadata,
-                           Accesses& accesses, FileTable& files, Flusher& flusher,
-                           FileLeases& leases, kj::TaskSet& tasks)
+                           Accesses& accesses, BlockIdCache& blockIds, FileTable& files,
+                           Flusher& flusher, FileLeases& leases, kj::TaskSet& tasks)
     : env_(env),
       session_(session),
       storage_(storage),
@@ -30,6 +30,7 @@ LeaseRecalls::LeaseRecalls(Env& env, Session& session, StorageClient& storage, K
       directoryLeases_(directoryLeases),
       metadata_(metadata),
       accesses_(accesses),
+      blockIds_(blockIds),
       files_(files),
       flusher_(flusher),
       leases_(leases),
@@ -57,17 +58,27 @@ void LeaseRecalls::recall(InodeId ino, uint64_t sequence) {
 
 Task<void> LeaseRecalls::report(InodeId ino, uint64_t sequence,
                                 schema::Callback::ReportResults::Builder results) {
-  if (!isReportable(files_.find(ino), sequence)) co_return;
+  auto isStuck = [&](File* file) {
+    return file != nullptr && file->leaseSequence() == sequence &&
+           (!file->recovering() || file->isSuspended()) && file->isStuck(session_.pools());
+  };
+  if (auto* file = files_.find(ino); !isReportable(file, sequence) && !isStuck(file)) co_return;
   co_await oplog_.caughtUp();
   co_await accesses_.known(ino);
   auto* file = files_.find(ino);
-  if (!isReportable(file, sequence)) co_return;
+  bool isExact = isReportable(file, sequence);
+  if (!isExact && !isStuck(file)) co_return;
   Attr attr;
-  file->putWithEarlyWrites(attr);
+  if (isExact) {
+    file->putWithEarlyWrites(attr);
+  } else {
+    file->putWithStuckWrites(attr);
+  }
   auto to = results.initReport();
   to.setSize(attr.size);
   to.setAllocated(attr.allocated);
-  if (file->contents().mtimeDirty()) toWire(attr.mtime, to.initMtime());
+  to.setIsStuck(!isExact);
+  if (file->contents().mtimeDirty() || file->isSuspended()) toWire(attr.mtime, to.initMtime());
 }
 
 Task<void> LeaseRecalls::answerRecall(kj::Own<File> file) {
@@ -99,7 +110,10 @@ void LeaseRecalls::releaseIdle(File& file) {
 Task<void> LeaseRecalls::giveBack(kj::Own<File> file) {
   file->lease().beginRecall(env_.clock.bootMs());
   auto era = file->lease().era();
-  auto sequence = file->leaseSequence();
+  auto suspensions = file->lease().suspensions();
+  auto goesOn = [&]() {
+    return file->lease().era() == era && file->lease().suspensions() == suspensions;
+  };
   auto signs = kj::Promise<void>(sayReleasing(kj::addRef(*file))).eagerlyEvaluate(nullptr);
   Backoff backoff(env_, 50, 1000);
   file->io().expectSync(PendingIo::Which::WRITES);
@@ -110,10 +124,10 @@ Task<void> LeaseRecalls::giveBack(kj::Own<File> file) {
   kernel_.invalidateForOthers(file->ino());
   co_await kernel_.invalidated();
   for (uint32_t tries = 1;; ++tries) {
-    while (file->lease().used() && file->lease().era() == era) co_await file->lease().next();
-    if (file->lease().era() != era || !file->dirty()) break;
+    while (file->lease().used() && goesOn()) co_await file->lease().next();
+    if (!goesOn() || !file->dirty()) break;
     auto err = co_await flusher_.publish(kj::addRef(*file));
-    if (file->lease().era() != era) break;
+    if (!goesOn()) break;
     if (err == Errno::OK) continue;
     if (tries >= kPublishTries) {
       file->loseData("the name server rejected it");
@@ -122,18 +136,72 @@ Task<void> LeaseRecalls::giveBack(kj::Own<File> file) {
     co_await backoff.wait();
   }
   signs = nullptr;
+  if (file->lease().suspensions() != suspensions) co_return;  // releaseSuspended() goes on
   // Without a wait since it was found clean.
-  if (file->lease().era() == era) {
-    bool pages = file->kernel().cache().present;
-    files_.dropLease(*file);
-    file->lease().giveUp(sequence);
-    file->kernel().leaseReturned();
-    if (pages) co_await dropForRecall(kj::addRef(*file));
-    file->lease().endRecall();
-    co_await sendRelease(file->ino(), sequence);
+  if (file->lease().era() == era) co_await release(kj::addRef(*file), false);
+  file->lease().endRecall();
+  leases_.wakeWaiters(*file);
+}
+
+Task<void> LeaseRecalls::release(kj::Own<File> file, bool isSuspended) {
+  auto sequence = file->leaseSequence();
+  bool pages = file->kernel().cache().present;
+  files_.dropLease(*file);
+  file->lease().giveUp(sequence);
+  file->kernel().leaseReturned();
+  if (pages) co_await dropForRecall(kj::addRef(*file));
+  file->lease().endRecall();
+  co_await sendRelease(file->ino(), sequence, isSuspended);
+}
+
+void LeaseRecalls::discardIfStuck(File& file) {
+  if (!file.unlinked() || file.isOpen() || !file.isStuck(session_.pools()) ||
+      file.lease().isSuspended())
+    return;
+  if (!file.lease().recalled()) file.lease().beginRecall(env_.clock.bootMs());
+  suspend(file);
+}
+
+void LeaseRecalls::suspend(File& file) {
+  auto chains = file.contents().unsyncedChains();
+  chains.merge(file.storeRequests().chains());
+  auto unpublished = file.contents().unpublishedBlocks();
+  file.lease().suspend();
+  listener_->takeWrites(file);
+  tasks_.add(releaseSuspended(kj::addRef(file), kj::mv(chains), kj::mv(unpublished)));
+}
+
+Task<void> LeaseRecalls::releaseSuspended(kj::Own<File> file, std::set<ChainId> chains,
+                                          std::vector<BlockId> unpublished) {
+  auto era = session_.era();
+  auto signs = kj::Promise<void>(sayReleasing(kj::addRef(*file))).eagerlyEvaluate(nullptr);
+  auto& requests = file->storeRequests();
+  while (!requests.empty() && era == session_.era()) {
+    requests.cancelStuck(session_.pools());
+    co_await requests.next().exclusiveJoin(session_.viewAfter(session_.view().version));
+  }
+  // What was overwritten in place can be read, so it must not change in a power cut (Y1).
+  if (era == session_.era()) co_await attempt(kj::Promise<void>(syncServing(kj::mv(chains))));
+  co_await oplog_.caughtUp();  // a commit may be on its way
+  kernel_.invalidateForOthers(file->ino());
+  co_await kernel_.invalidated();
+  signs = nullptr;
+  if (era == session_.era() && file->held()) {
+    blockIds_.discard(kj::mv(unpublished));
+    co_await release(kj::addRef(*file), file->isSuspended());
   }
   file->lease().endRecall();
   leases_.wakeWaiters(*file);
+}
+
+Task<void> LeaseRecalls::syncServing(std::set<ChainId> chains) {
+  for (bool isDone = false; !isDone;) {
+    std::erase_if(chains, [this](ChainId chain) { return session_.pools().isDown(chain); });
+    kj::Promise<Outcome<SyncStamps>> synced =
+        storage_.syncer().sync({chains.begin(), chains.end()});
+    auto changed = session_.viewAfter(session_.view().version).then([]() { return false; });
+    isDone = co_await synced.then([](auto&&) { return true; }).exclusiveJoin(kj::mv(changed));
+  }
 }
 
 Task<void> LeaseRecalls::dropForRecall(kj::Own<File> file) {
@@ -172,20 +240,27 @@ Task<void> LeaseRecalls::sayReleasing(kj::Own<File> file) {
     KJ_IF_MAYBE(failure, tried.failure) {
       KJ_LOG(WARNING, "the name server did not accept a progress report for a recall", *failure);
     }
+    KJ_IF_MAYBE(answer, tried.value) {
+      if (answer->getMaySuspend() && file->leaseSequence() == sequence &&
+          !file->lease().isSuspended() && file->isStuck(session_.pools()) &&
+          listener_->mayTakeWrites(*file))
+        suspend(*file);
+    }
   }
 }
 
-Task<void> LeaseRecalls::sendRelease(InodeId ino, uint64_t sequence) {
+Task<void> LeaseRecalls::sendRelease(InodeId ino, uint64_t sequence, bool isSuspended) {
   bool pinned = kernel_.inodes().inUse(ino);
   if (pinned) kernel_.inodes().pin(ino);
   // Whatever it says, the lease is not used any more; the name server ignores what is old (G1).
   co_await metadata_.ask<schema::Session::ReleaseResults>(
-      [ino, sequence, pinned](schema::Session::Client& session) {
+      [ino, sequence, pinned, isSuspended](schema::Session::Client& session) {
         auto request = session.releaseRequest();
         auto list = request.initLeases(1);
         list[0].setIno(ino.value);
         list[0].setSequence(sequence);
         list[0].setPinned(pinned);
+        list[0].setSuspended(isSuspended);
         return request;
       });
 }

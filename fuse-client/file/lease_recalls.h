@@ -2,7 +2,8 @@
 // Releases file leases when they are recalled, idle or unwanted, and claims the others after a reconnect (G).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: a lease is released only when the file is clean and the kernel caches no attributes of it (Y1, V5).
+// Invariant: a lease is released only when the file is clean or its writes are suspended, and the kernel caches no attributes
+// of it (Y1, G17, V5).
 
 #include "common/base/env.h"
 #include "fuse-client/file/file_leases.h"
@@ -20,18 +21,28 @@ namespace dfs {
 
 class LeaseRecalls final : public Mutations::Listener {
  public:
+  struct Listener {
+    virtual bool mayTakeWrites(File& file) = 0;  // otherwise suspending them would lose them
+    virtual void takeWrites(File& file) = 0;     // with its contents, for a replay (G17)
+
+   protected:
+    ~Listener() = default;
+  };
+
   LeaseRecalls(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
                OpLog& oplog, DirectoryLeases& directoryLeases, MetadataClient& metadata,
-               Accesses& accesses, FileTable& files, Flusher& flusher, FileLeases& leases,
-               kj::TaskSet& tasks);
+               Accesses& accesses, BlockIdCache& blockIds, FileTable& files, Flusher& flusher,
+               FileLeases& leases, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(LeaseRecalls);
 
+  void setListener(Listener& listener) { listener_ = &listener; }
   void decline(InodeId ino, uint64_t sequence);
   void recall(InodeId ino, uint64_t sequence);
   Task<void> report(InodeId ino, uint64_t sequence,
                     schema::Callback::ReportResults::Builder results);
   // In place of a recall, if the file is being written and keeps its committed size (G15).
   void releaseIdle(File& file);    // REQUIRES: held, and file.idle()
+  void discardIfStuck(File& file);  // the writes of one that is removed and closed (G17)
   void addClaims(Claims& claims);  // leases and pins
   void grantAbandoned(InodeId file, uint64_t sequence) override { recall(file, sequence); }
 
@@ -42,7 +53,12 @@ class LeaseRecalls final : public Mutations::Listener {
   Task<void> requestComes(kj::Own<File> file);
   // A READ or WRITE after this one was called.
   Task<void> sayReleasing(kj::Own<File> file);
-  Task<void> sendRelease(InodeId ino, uint64_t sequence);
+  void suspend(File& file);  // REQUIRES: it is recalled, and stuck
+  Task<void> releaseSuspended(kj::Own<File> file, std::set<ChainId> chains,
+                              std::vector<BlockId> unpublished);
+  Task<void> syncServing(std::set<ChainId> chains);
+  Task<void> release(kj::Own<File> file, bool isSuspended);
+  Task<void> sendRelease(InodeId ino, uint64_t sequence, bool isSuspended = false);
 
   Env& env_;
   Session& session_;
@@ -52,10 +68,12 @@ class LeaseRecalls final : public Mutations::Listener {
   DirectoryLeases& directoryLeases_;
   MetadataClient& metadata_;
   Accesses& accesses_;
+  BlockIdCache& blockIds_;
   FileTable& files_;
   Flusher& flusher_;
   FileLeases& leases_;
   kj::TaskSet& tasks_;
+  Listener* listener_ = nullptr;
 };
 
 }  // namespace dfs

@@ -74,6 +74,7 @@ Task<ReadResult> Reader::read(kj::Own<File> file, uint64_t offset, uint32_t byte
     auto map = co_await maps_.resolve(*file, offset, bytes, aheadBytes);
     if (!map.ok()) co_return map.err();
     auto data = co_await readBlocks(op, *map);
+    if (op.lease.get() != nullptr && !op.lease->good()) op.lease = nullptr;
     if (!op.hasFailed && !isCurrent(op, *map)) continue;
     if (data.ok()) op.pages.answered(data->size());
     co_return kj::mv(data);
@@ -131,7 +132,16 @@ Task<ReadResult> Reader::readBlocks(Operation& op, ResolvedMap& map) {
     op.hasFailed = true;
     co_return Errno::IO;
   }
-  auto data = co_await fetch(op, map, version);
+  auto fetched = fetch(op, map, version);
+  if (map.isLeased()) {
+    ChainId last;
+    for (const auto& slice : slices) {
+      auto chain = slice.block.chain();
+      if (chain && std::exchange(last, chain) != chain)
+        fetched = op.file.storeRequests().track(chain, kj::mv(fetched));
+    }
+  }
+  auto data = co_await kj::mv(fetched);
   if (map.holdsLease()) co_await session_.whenValid();
   if (isCurrent(op, map) && map.isLeased() && mayShowLostWrites(op.file, slices)) {
     co_await leases_->verifyWrites(op.file);  // the file keeps its errors

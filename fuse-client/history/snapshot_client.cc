@@ -91,7 +91,10 @@ Task<Outcome<SnapshotInfo>> SnapshotClient::change(InodeId directory, Caller cal
   if (readOnly_ || PastTree::has(directory)) co_return Errno::RO_FS;
   auto answer = co_await send(directory, kj::mv(caller), kj::mv(fill));
   if (!answer.ok()) co_return answer.err();
-  co_return snapshotOf(answer->getCreated());
+  auto created = snapshotOf(answer->getCreated());
+  created.suspendedFiles = answer->getSuspendedFiles();
+  for (auto path : answer->getSuspendedPaths()) created.suspendedPaths.push_back(textOf(path));
+  co_return kj::mv(created);
 }
 
 kj::Promise<Outcome<SnapshotInfo>> SnapshotClient::create(InodeId directory, std::string name,

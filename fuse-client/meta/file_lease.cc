@@ -52,7 +52,15 @@ void FileLease::endRecall() {
 
 void FileLease::drop(uint64_t number) {
   sequence_ = 0;
+  isSuspended_ = false;
   dropNumber_ = number;
+  changed_.wake();
+}
+
+void FileLease::suspend() {
+  ++suspensions_;
+  isSuspended_ = true;
+  suspended_.wake();
   changed_.wake();
 }
 
@@ -62,7 +70,8 @@ void FileLease::sessionEnded(uint64_t newEra) {
   changed_.wake();
 }
 
-LeaseUse::LeaseUse(FileLease& lease) : lease_(kj::addRef(lease)), era_(lease.era()) {
+LeaseUse::LeaseUse(FileLease& lease)
+    : lease_(kj::addRef(lease)), era_(lease.era()), suspensions_(lease.suspensions()) {
   ++lease_->uses_;
 }
 

@@ -26,7 +26,9 @@ class FileLease : public kj::Refcounted {
   bool recalled() const { return recalled_; }
   uint64_t takenAtMs() const { return takenAtMs_; }
   uint64_t recalledAtMs() const { return recalledAtMs_; }
-  bool leaving() const { return recalled_ && telling_ == 0; }  // no new use begins
+  bool leaving() const {
+    return recalled_ && (telling_ == 0 || isSuspended_);
+  }  // no new use begins
   bool used() const { return uses_ > 0; }
   bool busy() const { return used() || asking_ || recalled_; }
   bool awaited() const { return !waiters_.empty(); }
@@ -53,6 +55,10 @@ class FileLease : public kj::Refcounted {
   void endRecall();
   void giveUp(uint64_t sequence) { givenUp_ = kj::max(givenUp_, sequence); }
   void drop(uint64_t number);  // the mount's drops so far, with this one
+  void suspend();              // no use is good any more, as after the end of a session (G17)
+  bool isSuspended() const { return isSuspended_; }  // until drop()
+  kj::Promise<void> whenSuspended() { return suspended_.next(); }
+  uint64_t suspensions() const { return suspensions_; }
   void sessionEnded(uint64_t newEra);  // REQUIRES: drop() follows if it is held
 
  private:
@@ -62,16 +68,18 @@ class FileLease : public kj::Refcounted {
   uint64_t attrSequence_ = 0;  // of the grant under which attributes were cached
   uint64_t givenUp_ = 0;
   uint64_t era_ = 0;
+  uint64_t suspensions_ = 0;
   uint64_t view_ = 0;
   uint64_t dropNumber_ = 0;
   uint64_t takenAtMs_ = 0;
   uint64_t recalledAtMs_ = 0;
   bool recalled_ = false;
+  bool isSuspended_ = false;
   bool asking_ = false;
   uint32_t uses_ = 0;
   uint32_t telling_ = 0;  // of these
   std::list<kj::Own<kj::PromiseFulfiller<Outcome<kj::Own<LeaseUse>>>>> waiters_;
-  Signal changed_;
+  Signal changed_, suspended_;
 };
 
 class LeaseUse {
@@ -81,14 +89,16 @@ class LeaseUse {
   ~LeaseUse() noexcept(false);
   KJ_DISALLOW_COPY(LeaseUse);
 
-  bool good() const { return lease_->held() && lease_->era() == era_; }
-  // False: the session ended meanwhile.
+  bool good() const {
+    // False: the session ended meanwhile, or the file's writes were suspended.
+    return lease_->held() && lease_->era() == era_ && lease_->suspensions() == suspensions_;
+  }
   void tells();
   // Once. Its owner tells the kernel attributes, and may wait for READs and WRITEs: those go on though the lease is recalled.
 
  private:
   kj::Own<FileLease> lease_;
-  const uint64_t era_;
+  const uint64_t era_, suspensions_;
   bool tells_ = false;
 };
 

@@ -88,7 +88,7 @@ Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
     unlocked = locks_.close(open->file->ino(), lockOwner);
     auto file = kj::addRef(*open->file);
     if (!session_.delays()) co_await file->io().done(Which::EARLY);
-    if (file->recovering()) co_await file->recovered();
+    if (file->recovering() && !file->isSuspended()) co_await file->recovered();
   }
   co_await kj::mv(unlocked);
   KJ_IF_MAYBE(h, files_.findHandle(handle)) {

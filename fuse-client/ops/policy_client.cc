@@ -141,7 +141,9 @@ Task<Outcome<PolicyClient::RowPage>> PolicyClient::savedRows(InodeId file, uint6
   auto next = rows.size() < kRowsPerAnswerMax ? first + kIndexesPerPage
                                               : rows[rows.size() - 1].getIndex() + 1;
   uint64_t blockBytes = answer->getBlockBytes() == 0 ? kBlockBytes : answer->getBlockBytes();
-  RowPage page{kj::mv(*answer), {}};
+  PlacementRule rule{fromWire(answer->getPolicy()), session_.pools().replicasOf({}),
+                     answer->getColdAboveBytes()};
+  RowPage page{kj::mv(*answer), {}, rule};
   if (next < (page.answer.getSize() + blockBytes - 1) / blockBytes) page.next = next;
   co_return kj::mv(page);
 }
@@ -155,12 +157,12 @@ Task<Outcome<FilePlacement>> PolicyClient::sumPlacement(InodeId file) {
   for (std::optional<uint64_t> first = 0; first;) {
     auto page = co_await savedRows(file, *first);
     if (!page.ok()) co_return page.err();
-    sum.policy = fromWire(page->answer.getPolicy());
+    sum.policy = page->rule.policy;
     for (auto row : page->answer.getRows()) {
       BlockId block(row.getBlock());
       auto bytes = HoleMap::decode(row.getHoles()).allocated(row.getEnd());
       sum.bytes += bytes;
-      if (!session_.pools().isMisplaced(block, sum.policy)) continue;
+      if (session_.pools().meets(page->rule, block, row.getEnd())) continue;
       sum.misplacedBytes += bytes;
       if (session_.view().chain(block.chain())->replicas < session_.pools().replicasOf(sum.policy))
         sum.underReplicatedBytes += bytes;
@@ -186,14 +188,14 @@ Task<Outcome<ConversionStep>> PolicyClient::convertNext(InodeId file, uint64_t o
   // No lease is taken from a writer for rows that stay.
   auto page = co_await savedRows(file, offset / blockBytes);
   if (!page.ok()) co_return page.err();
-  auto policy = fromWire(page->answer.getPolicy());
   for (auto row : page->answer.getRows()) {
-    if (!session_.pools().isMisplaced(BlockId(row.getBlock()), policy)) continue;
+    if (session_.pools().meets(page->rule, BlockId(row.getBlock()), row.getEnd())) continue;
     auto open = openFiles_.resolve(keeper);
     if (!open.ok()) co_return open.err();
     if (open->outlivedSession) co_return Errno::IO;
     co_return co_await detached<Outcome<ConversionStep>>(
-        tasks_, relocator_.relocate(files_.get(file), row.getIndex(), kj::addRef(open->file)));
+        tasks_,
+        relocator_.relocate(files_.get(file), row.getIndex(), page->rule, kj::addRef(open->file)));
   }
   ConversionStep step;
   if (page->next) step.next = *page->next * blockBytes;

@@ -33,6 +33,7 @@ class PolicyClient final : public Policies {
   struct RowPage {
     capnp::Response<schema::Session::RowsResults> answer;
     std::optional<uint64_t> next;  // the index at which the next page begins
+    PlacementRule rule;
   };
   Task<Outcome<RowPage>> savedRows(InodeId file, uint64_t first);  // the view has their chains
   Task<Outcome<std::vector<DirectoryPolicy>>> listAll(InodeId directory, Caller caller);

@@ -3,6 +3,13 @@
 #include "fuse-client/meta/metadata_replay.h"
 
 namespace dfs {
+namespace {
+
+bool isAbandoned(const File& file) {
+  return file.unlinked() && !file.isOpen();
+}
+
+}  // namespace
 
 Recovery::Recovery(Session& session, Mutations& mutations, KernelCache& kernel, FileTable& files,
                    Locks& locks, SqliteFence& sqlite, FileLeases& leases, JournalReplay& replay,
@@ -40,6 +47,15 @@ void Recovery::sessionEnded(SessionId session) {
     if (!file->isOpen() || !sqlite_.refuses(0, file->ino())) continue;
     file->fenceHandles();
   }
+}
+
+void Recovery::takeWrites(File& file) {
+  bool hasWork = file.dirty() || !file.contents().journal().empty();
+  if (file.recovering() || !hasWork || isAbandoned(file)) return;  // a replay starts again
+  KJ_LOG(WARNING, "a file's unsynced writes are suspended until its stores are back", file.ino());
+  file.noteSuspended();
+  auto unsaved = takeUnsaved(file, session_.id());
+  tasks_.add(recover(kj::addRef(file), kj::refcounted<Unsaved>(kj::mv(unsaved))));
 }
 
 void Recovery::breakLocks(const FileLock& holder) {
@@ -135,24 +151,35 @@ Task<void> Recovery::recover(kj::Own<File> file, kj::Own<Unsaved> work) {
   bool hasWrites = !unsaved.contents.journal().empty();
   auto err = Errno::OK;
   if (hasWrites || !work->needsCopy) {
-    err = co_await inEachSession(
-        [&]() -> kj::Promise<Errno> { return replay_.commit(kj::addRef(*file), unsaved); });
+    err = co_await untilUninterrupted(
+        *file, [&]() -> kj::Promise<Errno> { return replay_.commit(kj::addRef(*file), unsaved); });
   }
+  // Whoever removes a file with suspended writes discards them.
+  bool isGone = err == Errno::STALE || err == Errno::NO_ENT || isAbandoned(*file);
+  if (err != Errno::OK && file->isSuspended() && isGone && !file->isOpen()) co_return;
   if (err != Errno::OK && hasWrites) {
-    file->loseData("the session ended before it was synced, and it cannot be committed now");
+    file->loseData(file->isSuspended()
+                       ? "its writes were suspended, and cannot be committed now"
+                       : "the session ended before it was synced, and it cannot be committed now");
     if (!file->unlinked()) co_await copies_.keep(unsaved);
   } else if (work->needsCopy) {
-    err = co_await inEachSession(
-        [&]() -> kj::Promise<Errno> { return replay_.loadCommitted(kj::addRef(*file), unsaved); });
+    err = co_await untilUninterrupted(*file, [&]() -> kj::Promise<Errno> {
+      return replay_.loadCommitted(kj::addRef(*file), unsaved);
+    });
     if (err == Errno::OK && canCopyPublished(unsaved.contents.map()))
       co_await copies_.keep(unsaved);
   }
 }
 
-Task<Errno> Recovery::inEachSession(kj::Function<kj::Promise<Errno>()> step) {
+Task<Errno> Recovery::untilUninterrupted(File& file, kj::Function<kj::Promise<Errno>()> step) {
   auto err = Errno::IO;
-  for (uint64_t era = 0; err == Errno::IO && era != session_.era();) {
+  auto suspensions = file.lease().suspensions();
+  auto wasSuspended = [&]() {
+    return suspensions != file.lease().suspensions() && !isAbandoned(file);
+  };
+  for (uint64_t era = 0; err == Errno::IO && (era != session_.era() || wasSuspended());) {
     era = session_.era();
+    suspensions = file.lease().suspensions();
     auto tried = co_await attempt(step());
     err = tried.value.orDefault(Errno::IO);
   }

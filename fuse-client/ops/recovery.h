@@ -1,11 +1,12 @@
 #pragma once
 // What the end of a session does to files and locks (S3). Writes that were not synced are replayed, or else kept in a copy (S8).
-// Breaking a lock does the same to one owner and one file (G16).
+// Breaking a lock does the same to one owner and one file (G16), and so does suspending a file's writes (G17).
 //
 // Thread: the loop's. Owner: Client.
 
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_table.h"
+#include "fuse-client/file/lease_recalls.h"
 #include "fuse-client/file/locks.h"
 #include "fuse-client/file/sqlite_fence.h"
 #include "fuse-client/kernel/kernel_cache.h"
@@ -15,7 +16,7 @@
 
 namespace dfs {
 
-class Recovery {
+class Recovery final : public LeaseRecalls::Listener {
  public:
   Recovery(Session& session, Mutations& mutations, KernelCache& kernel, FileTable& files,
            Locks& locks, SqliteFence& sqlite, FileLeases& leases, JournalReplay& replay,
@@ -23,6 +24,8 @@ class Recovery {
   KJ_DISALLOW_COPY(Recovery);
 
   void sessionEnded(SessionId session);
+  bool mayTakeWrites(File& file) override { return recoversWork_ || !file.isWritten(); }
+  void takeWrites(File& file) override;
   void breakLocks(const FileLock& holder);  // as in schema::Callback
   kj::Maybe<OpLog::Replay> replayFor(SessionId session, uint64_t sinceMs);
   // Of what was queued since that bootMs. Null: this client does not recover the work of ended sessions.
@@ -42,7 +45,8 @@ class Recovery {
   UnsavedFile takeUnsaved(File& file, SessionId session);
   void keepUnfinishedSave(InodeId ino, const EntryName& name, const WorkOrigin& origin);
   Task<void> recover(kj::Own<File> file, kj::Own<Unsaved> work);
-  Task<Errno> inEachSession(kj::Function<kj::Promise<Errno>()> step);  // while sessions cut it off
+  Task<Errno> untilUninterrupted(File& file, kj::Function<kj::Promise<Errno>()> step);
+  // By the end of a session, or a suspension. The file outlives it.
 
   Session& session_;
   Mutations& mutations_;

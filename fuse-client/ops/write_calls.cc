@@ -25,11 +25,10 @@ WriteMode writeModeOf(const ResolvedHandle& open, const WriteHow& how = {}) {
 
 }  // namespace
 
-WriteCalls::WriteCalls(FileTable& files, Flusher& flusher, FileSyncer& syncer, Writer& writer,
-                       Allocator& allocator, RangeCopier& copier, InodeRefs& refs,
-                       OpenFiles& openFiles, kj::TaskSet& tasks)
+WriteCalls::WriteCalls(FileTable& files, FileSyncer& syncer, Writer& writer, Allocator& allocator,
+                       RangeCopier& copier, InodeRefs& refs, OpenFiles& openFiles,
+                       kj::TaskSet& tasks)
     : files_(files),
-      flusher_(flusher),
       syncer_(syncer),
       writer_(writer),
       allocator_(allocator),
@@ -90,7 +89,7 @@ kj::Promise<Errno> WriteCalls::fallocate(FileHandle handle, SpaceChange change, 
   work = openFiles_.underLocks(handle, kj::mv(work));
   return work.then([this, durable, losses, file = kj::addRef(open->file)](Errno err) mutable {
     if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
-    auto published = flusher_.publish(kj::addRef(*file));
+    kj::Promise<Errno> published = syncer_.fsync(file->ino(), false);
     return published.then([losses, file = kj::mv(file)](Errno result) {
       return losses == file->losses() ? result : Errno::IO;  // another commit has found a loss
     });

@@ -6,7 +6,6 @@
 
 #include "fuse-client/file/file_syncer.h"
 #include "fuse-client/file/file_table.h"
-#include "fuse-client/file/flusher.h"
 #include "fuse-client/ops/inode_refs.h"
 #include "fuse-client/ops/open_files.h"
 #include "fuse-client/write/allocator.h"
@@ -17,9 +16,8 @@ namespace dfs {
 
 class WriteCalls {
  public:
-  WriteCalls(FileTable& files, Flusher& flusher, FileSyncer& syncer, Writer& writer,
-             Allocator& allocator, RangeCopier& copier, InodeRefs& refs, OpenFiles& openFiles,
-             kj::TaskSet& tasks);
+  WriteCalls(FileTable& files, FileSyncer& syncer, Writer& writer, Allocator& allocator,
+             RangeCopier& copier, InodeRefs& refs, OpenFiles& openFiles, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(WriteCalls);
 
   kj::Promise<Outcome<uint32_t>> write(FileHandle handle, uint64_t offset, kj::Array<kj::byte> data,
@@ -37,7 +35,6 @@ class WriteCalls {
 
  private:
   FileTable& files_;
-  Flusher& flusher_;
   FileSyncer& syncer_;
   Writer& writer_;
   Allocator& allocator_;

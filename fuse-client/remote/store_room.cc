@@ -14,6 +14,15 @@ void StoreRoom::noteFull(ChainId id) {
   for (auto& member : chain->members) headroomUntilMs_[member.node] = 0;
 }
 
+void StoreRoom::noteRefused(StoragePolicy policy) {
+  refusedUntilMs_[policy] = clock_.bootMs() + kHeadroomValidMs;
+}
+
+bool StoreRoom::wasRefused(StoragePolicy policy) const {
+  auto until = refusedUntilMs_.find(policy);
+  return until != refusedUntilMs_.end() && until->second > clock_.bootMs();
+}
+
 bool StoreRoom::hasHeadroom(ChainId id) {
   auto chain = session_.view().chain(id);
   if (chain == nullptr || chain->servingCount() == 0) return false;

@@ -15,6 +15,8 @@ class StoreRoom {
 
   void noteHeadroom(const WriteStamp& stamp, bool reported);
   void noteFull(ChainId id);
+  void noteRefused(StoragePolicy policy);  // its writes find no room, whatever the stores report
+  bool wasRefused(StoragePolicy policy) const;  // in the last kHeadroomValidMs
 
   bool hasHeadroom(ChainId id);
   bool hasHeadroomAnywhere(StoragePolicy policy);
@@ -26,6 +28,7 @@ class StoreRoom {
   Clock& clock_;
   Session& session_;
   std::map<NodeId, uint64_t> headroomUntilMs_;  // 0: it has said the opposite
+  std::map<StoragePolicy, uint64_t> refusedUntilMs_;
 };
 
 }  // namespace dfs

@@ -32,14 +32,12 @@ Task<Outcome<Written>> StoreWriter::write(BlockUpdate update,
                                           std::optional<StoragePolicy> newUnder) {
   auto block = update.block;
   auto era = session_.era();
-  while (era == numberingEra_ && !window_.isOpen()) co_await window_.opens();
-  if (era != session_.era()) co_return Errno::IO;
-  if (numberingEra_ != era) {
-    numberingEra_ = era;
-    window_.beginAnew();
-  }
-  auto sequence = window_.take();
-  KJ_DEFER(if (era == numberingEra_) window_.answered(sequence));
+  uint64_t sequence = 0;
+  auto leaveWindow = [&]() {
+    if (sequence != 0 && era == numberingEra_) window_.answered(sequence);
+    sequence = 0;
+  };
+  KJ_DEFER(leaveWindow());
   auto sums = sumsOfSpans(update);
   uint32_t diskErrors = 0;
   bool isFirstTry = true;
@@ -47,6 +45,13 @@ Task<Outcome<Written>> StoreWriter::write(BlockUpdate update,
   ChainWaits::Wait waiting(session_.chainWaits(), block.chain(), env_.clock.bootMs());
 
   for (;;) {
+    while (sequence == 0 && era == numberingEra_ && !window_.isOpen()) co_await window_.opens();
+    if (era != session_.era()) co_return Errno::IO;
+    if (numberingEra_ != era) {
+      numberingEra_ = era;
+      window_.beginAnew();
+    }
+    if (sequence == 0) sequence = window_.take();
     co_await session_.viewAtLeast(session_.sessionView());
     if (era != session_.era()) co_return Errno::IO;
     auto viewSeen = session_.view().version;
@@ -55,6 +60,8 @@ Task<Outcome<Written>> StoreWriter::write(BlockUpdate update,
     if (head == nullptr) {
       if (newUnder && session_.pools().isAvoidable(block.chain(), *newUnder))
         co_return Errno::AGAIN;
+      // Otherwise the window would close on the writes to all other chains.
+      leaveWindow();
       co_await session_.viewAfter(viewSeen);
       continue;
     }

@@ -2,7 +2,7 @@
 // Numbers the updates of blocks, and retries each until the head of its chain gives a final answer.
 //
 // Thread: the loop's. Owner: StorageClient; the constructor's arguments outlive it.
-// Invariant: a write has one request id through all its tries, and the ids of requests in flight
+// Invariant: a write keeps its request id while its chain serves, and the ids of requests in flight
 // stay within kBlockWindow (C6).
 
 #include "common/cluster/block_update.h"

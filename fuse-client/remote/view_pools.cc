@@ -1,19 +1,16 @@
 #include "fuse-client/remote/view_pools.h"
 
-#include <algorithm>
-
 namespace dfs {
 
 void ViewPools::refresh() {
   if (version_ == view_.version) return;
   version_ = view_.version;
   pools_.clear();
-  clusterReplicas_ = 0;
+  clusterReplicas_ = view_.clusterReplicas();
   for (const auto& [id, chain] : view_.chains) {
     auto& pool = pools_[chain.pool];
     pool.serves = pool.serves || chain.servingCount() != 0;
     for (const auto& member : chain.members) pool.stores.insert(member.node);
-    if (chain.pool.replicas == 0) clusterReplicas_ = std::max(clusterReplicas_, chain.replicas);
   }
 }
 
@@ -56,6 +53,11 @@ bool ViewPools::isAvoidable(ChainId chain, StoragePolicy policy) {
 bool ViewPools::isMisplaced(BlockId block, StoragePolicy policy) const {
   const auto* info = view_.chain(block.chain());
   return info != nullptr && !policy.accepts(info->pool);
+}
+
+bool ViewPools::meets(const PlacementRule& rule, BlockId block, uint32_t length) const {
+  const auto* info = view_.chain(block.chain());
+  return info == nullptr || rule.isMetBy(info->pool, length);
 }
 
 bool ViewPools::sharesStores(ChainId chain, StoragePolicy policy) const {

@@ -30,12 +30,16 @@ class ViewPools {
   }
   bool anyServes(StoragePolicy policy);
   bool separatesSmallFiles(StoragePolicy policy);  // J3
+  bool yieldsSsds(StoragePolicy policy) {          // to a policy that names them (H14)
+    return view_.reservesSsds && separatesSmallFiles(policy);
+  }
   uint8_t replicasOf(StoragePolicy policy);        // 0: not known
 
   StorageClass classOf(ChainId chain) const;
   bool isDown(ChainId chain) const;
   bool isAvoidable(ChainId chain, StoragePolicy policy);  // it is down, and another one serves
-  bool isMisplaced(BlockId block, StoragePolicy policy) const;
+  bool isMisplaced(BlockId block, StoragePolicy policy) const;  // no new block would go there
+  bool meets(const PlacementRule& rule, BlockId block, uint32_t length) const;
   bool sharesStores(ChainId chain, StoragePolicy policy) const;  // as far as the classes tell
 
  private:

@@ -29,6 +29,10 @@ struct SnapshotInfo {
   bool onHold = false;
   bool inUse = false;     // pinned, or the last copy of a mirror
   uint64_t identity = 0;  // random, and shared by its copies in mirrors; 0: a schedule took it
+
+  // From create(): the files that lack their latest writes, because a chain is down (G17).
+  uint32_t suspendedFiles = 0;
+  std::vector<std::string> suspendedPaths = {};  // of some of them, from the directory
 };
 
 struct SnapshotSchedule {

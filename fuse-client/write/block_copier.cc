@@ -27,10 +27,13 @@ Task<Errno> BlockCopier::copy(LeasedFile& leased, FileRow old, BlockId to, Holes
 Task<Errno> BlockCopier::copyData(LeasedFile& leased, FileRow old, BlockId to, Holes holes,
                                   std::vector<Written>& writes) {
   auto view = leased.file().lease().view();
+  auto& requests = leased.file().storeRequests();
+  auto from = old.block.chain();
   auto holeBytesMin = holes == Holes::ALL && !old.holes.empty() ? kUnitBytes : kCopiedHoleBytesMin;
   kj::Array<kj::byte> filled, lost;
   if (holes != Holes::NONE && old.end > holeBytesMin) {
-    auto map = co_await storage_.reader().filled(old.block, old.end, view);
+    auto map = co_await requests.track(from, storage_.reader().filled(old.block, old.end, view));
+    if (!leased.valid()) co_return Errno::IO;
     if (map.ok()) filled = kj::mv(*map);
   }
   // nextDataExtent() takes the first unit for data.
@@ -42,11 +45,12 @@ Task<Errno> BlockCopier::copyData(LeasedFile& leased, FileRow old, BlockId to, H
       continue;
     }
     auto piece = nextDataExtent(filled, at, limit, holeBytesMin);
-    auto data = co_await storage_.reader().read(old.block, piece.offset, piece.bytes, view);
+    auto data = co_await requests.track(
+        from, storage_.reader().read(old.block, piece.offset, piece.bytes, view));
     if (!leased.valid()) co_return Errno::IO;
     if (data.err() == Errno::IO && lost.size() == 0) {
-      auto map = co_await storage_.reader().lostUnits(old.block, view);
-      if (!map.ok() || map->size() == 0) co_return Errno::IO;
+      auto map = co_await requests.track(from, storage_.reader().lostUnits(old.block, view));
+      if (!leased.valid() || !map.ok() || map->size() == 0) co_return Errno::IO;
       lost = kj::mv(*map);
       continue;
     }
@@ -60,7 +64,8 @@ Task<Errno> BlockCopier::copyData(LeasedFile& leased, FileRow old, BlockId to, H
     update.block = to;
     update.clearFrom = leased.map().blockBytes();
     update.validEnd = lostEnd;
-    auto written = co_await leased.wait(storage_.writer().write(kj::mv(update), leased.policy()));
+    auto written = co_await leased.wait(
+        requests.track(to.chain(), storage_.writer().write(kj::mv(update), leased.policy())));
     if (!written.ok()) co_return written.err();
     writes.push_back(kj::mv(*written));
     if (data->size() != piece.bytes) break;
@@ -72,8 +77,10 @@ Task<Errno> BlockCopier::copyData(LeasedFile& leased, FileRow old, BlockId to, H
 Task<Errno> BlockCopier::copyPreallocation(LeasedFile& leased, FileRow old, BlockId to,
                                            std::vector<Written>& writes) {
   // Lost units count as filled, so they stay lost (B5).
+  auto& requests = leased.file().storeRequests();
   auto filled = co_await leased.wait(
-      storage_.reader().filled(old.block, old.end, leased.file().lease().view()));
+      requests.track(old.block.chain(),
+                     storage_.reader().filled(old.block, old.end, leased.file().lease().view())));
   if (!filled.ok()) co_return Errno::OK;
   auto runs = runsOf(unitsCoveredBy({0, old.end}) & ~old.holes.units() & ~fromBitmap(*filled));
   for (auto run : runs) {
@@ -81,7 +88,8 @@ Task<Errno> BlockCopier::copyPreallocation(LeasedFile& leased, FileRow old, Bloc
                        .clearFrom = leased.map().blockBytes(),
                        .allocate = run.span(),
                        .validEnd = old.end};
-    auto written = co_await leased.wait(storage_.writer().write(kj::mv(update), leased.policy()));
+    auto written = co_await leased.wait(
+        requests.track(to.chain(), storage_.writer().write(kj::mv(update), leased.policy())));
     if (written.err() == Errno::NO_SPACE || written.err() == Errno::AGAIN) co_return written.err();
     if (!written.ok()) break;
     writes.push_back(kj::mv(*written));

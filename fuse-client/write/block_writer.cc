@@ -65,6 +65,12 @@ struct BlockWriter::Updating {
   const bool keeps = plan.old.end > 0 && old == Old::KEPT && !change.overwrites(plan.old.end);
   bool isSmall = false;              // a new block is the first of a small file (J3)
   std::vector<Written> copied = {};  // the writes that have brought the old bytes to a new block
+  bool mayUseReserve = false;        // of the SSDs (H14)
+
+  bool takesRoomIn(BlockId block) const {
+    if (block != plan.block) return true;
+    return !change.punch && change.end() > (plan.old.holes.empty() ? plan.old.end : 0);
+  }
 };
 
 BlockWriter::BlockWriter(Env& env, Session& session, StorageClient& storage, KernelCache& kernel,
@@ -149,6 +155,13 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockU
     kj::Maybe<ChainId> full;
     if (err == Errno::NO_SPACE) full = updating.plan.old.block.chain();
     err = co_await updateElsewhere(updating, full);
+    if (err == Errno::NO_SPACE && session_.pools().yieldsSsds(leased.policy())) {
+      // The SSDs' reports of free space do not hold for this policy, but may have been relied on.
+      storage_.room().noteRefused(leased.policy());
+      if (leased.file().io().any(PendingIo::Which::EARLY) &&
+          !std::exchange(updating.mayUseReserve, true))
+        continue;
+    }
     if (err != Errno::NO_SPACE || !waitsForSpace) co_return err;
     // This write is all that keeps such a file's own space from being freed.
     if (leased.file().unlinked() && !leased.file().isOpen()) co_return err;
@@ -182,7 +195,7 @@ Task<Errno> BlockWriter::updateElsewhere(Updating& updating, kj::Maybe<ChainId> 
       updating.index == 0 && std::max(old.end, updating.change.end()) <= kSmallWriteBytes;
   BlockSearch search(session_, blockIds_, {leased.policy(), updating.isSmall}, joinsRun, notOn);
   for (;;) {
-    auto place = co_await search.next();
+    auto place = co_await leased.file().storeRequests().track({}, search.next());
     if (!leased.valid()) co_return Errno::IO;
     auto err = place.err();
     updating.copied.clear();
@@ -209,7 +222,7 @@ Task<void> BlockWriter::moveFirstBlock(LeasedFile& leased, bool isLocked) {
   }
   auto& supply = blockIds_.supply({leased.policy()});
   if (!leased.file().contents().isProvisional()) co_return;
-  auto place = co_await leased.wait(supply.next(nullptr));
+  auto place = co_await leased.wait(leased.file().storeRequests().track({}, supply.next(nullptr)));
   if (!leased.valid() || !leased.file().contents().isProvisional()) co_return;
   if (!place.ok() || session_.pools().classOf(place->block.chain()) == StorageClass::SSD) {
     leased.setProvisional({});
@@ -245,13 +258,17 @@ Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearF
   update.base = base;
   update.clearFrom = clearFrom;
   update.validEnd = updating.keeps ? updating.plan.old.end : 0;
+  update.background = !updating.mayUseReserve && session_.pools().yieldsSsds(leased.policy()) &&
+                      session_.pools().classOf(block.chain()) == StorageClass::SSD &&
+                      updating.takesRoomIn(block);
   // Only where it can save the sync's round trip.
   update.sync = update.sync && !file.contents().hasUnsyncedOutside(block.chain()) &&
                 !queued_.hasWaiting({file.ino(), index});
   auto before = file.contents().storeWrites();
   std::optional<StoragePolicy> newUnder;
   if (block != updating.plan.block && !update.hasBase()) newUnder = leased.policy();
-  auto written = co_await storage_.writer().write(kj::mv(update), newUnder);
+  auto written = co_await file.storeRequests().track(
+      block.chain(), storage_.writer().write(kj::mv(update), newUnder));
   if (!leased.valid()) {
     // After a rollback. Bytes that it has overwritten in place can be read, so they need a sync (Y1).
     if (written.ok() && leased.holdsLease()) leased.addUnsynced(kj::mv(*written), before);
@@ -274,6 +291,7 @@ Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearF
 
 bool BlockWriter::roomFor(File& file, uint64_t offset, uint64_t bytes) {
   // So much that NO_SPACE need not be expected: else the writer waits to hear it.
+  if (storage_.room().wasRefused(file.contents().policy())) return false;
   uint64_t blockBytes = file.map().blockBytes();
   for (auto index = offset / blockBytes; index <= (offset + bytes - 1) / blockBytes; ++index) {
     auto row = file.map().rows().find(index);

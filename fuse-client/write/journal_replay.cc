@@ -30,11 +30,16 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
   auto now = co_await metadata_.getattr(file->ino());
   auto last = co_await askLastUse(session_, file->ino(), unsaved.origin);
   if (!leased.valid() || !now.ok()) co_return Errno::IO;
+  // Suspended writes (G17): the session has kept its locks, names and open files.
+  bool isSameSession = unsaved.origin.sessions.front() == session_.id();
+  if (isSameSession && now->first.nlink == 0) file->setLinks(0);
+  if (isSameSession) last = {.path = kj::mv(last.path)};
   bool removed = now->first.nlink == 0 && !file->unlinked();
   // As a write would have cleared them, set-id bits that came since must not cover these bytes.
   bool trusted = (file->ownership().mode & ~unsaved.owner.mode & (kSetUid | kSetGid)) != 0;
   auto& attr = now->first;
-  const auto& dropped = oplog_.lastReplay();
+  const ReplayResult none;
+  const auto& dropped = isSameSession ? none : oplog_.lastReplay();
   bool exposed = dropped.unprotected.contains(file->ino()) &&
                  ((attr.mode & ~unsaved.owner.mode & 077) != 0 || attr.uid != unsaved.owner.uid ||
                   attr.gid != unsaved.owner.gid || (attr.xattrs && !unsaved.mayHaveAcl));
@@ -46,7 +51,8 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
     co_return Errno::BUSY;
 
   if (isUnremoved) file->setLinks(attr.nlink);
-  unsaved.origin.sessions.push_back(session_.id());
+  if (unsaved.origin.sessions.back() != session_.id())
+    unsaved.origin.sessions.push_back(session_.id());
   leased.beginChange();
   auto err = Errno::OK;
   if (!file->lacksCapability()) err = co_await leased.wait(privileges_.dropCapability(leased));
@@ -57,8 +63,11 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
   if (err != Errno::OK) co_return err;
   if (unsaved.contents.mtimeDirty()) leased.restoreMtime(unsaved.contents.mtime());
   err = co_await leased.commit();
-  if (err == Errno::OK)
+  if (err == Errno::OK && isSameSession) {
+    KJ_LOG(INFO, "suspended writes are committed", last.path.c_str());
+  } else if (err == Errno::OK) {
     KJ_LOG(INFO, "unsynced writes of the ended session are committed", last.path.c_str());
+  }
   co_return err;
 }
 

@@ -24,13 +24,13 @@ Relocator::Relocator(Session& session, StorageClient& storage, BlockIdCache& blo
       copier_(session, storage) {}
 
 Task<Outcome<ConversionStep>> Relocator::relocate(kj::Own<File> file, uint64_t first,
-                                                  kj::Own<File> keeper) {
+                                                  PlacementRule rule, kj::Own<File> keeper) {
   auto era = session_.era();
   co_await file->io().done(PendingIo::Which::WRITES);
   auto both = co_await leases_.acquireToRelocate(kj::addRef(*file), kj::mv(keeper));
   if (era != session_.era()) co_return Errno::IO;
   if (!both.ok()) co_return both.err();
-  auto step = co_await relocateLeased(*both->from, first, *both->to);
+  auto step = co_await relocateLeased(*both->from, first, rule, *both->to);
   both->from = nullptr;
   // In a mirror the lease must serve nothing else, and a large tree would pile them up.
   if (file->held() && file->idle() && !file->isOpenForWrite()) recalls_.releaseIdle(*file);
@@ -38,7 +38,7 @@ Task<Outcome<ConversionStep>> Relocator::relocate(kj::Own<File> file, uint64_t f
 }
 
 Task<Outcome<ConversionStep>> Relocator::relocateLeased(LeasedFile& leased, uint64_t first,
-                                                        LeasedFile& keeper) {
+                                                        PlacementRule rule, LeasedFile& keeper) {
   auto err = co_await leased.lock(LeasedFile::Mode::EXCLUSIVE);
   if (err == Errno::OK) err = co_await leased.lockCommits();
   if (err == Errno::OK) err = co_await leased.commit();
@@ -47,13 +47,14 @@ Task<Outcome<ConversionStep>> Relocator::relocateLeased(LeasedFile& leased, uint
   co_await session_.viewAtLeast(leased.file().lease().view());
   if (!leased.valid()) co_return Errno::IO;
 
+  rule.policy = leased.policy();
   const auto& map = leased.map();
   auto end = (BlockMap::groupOf(first) + 1) * kRowsPerAnswerMax;  // of the rows that are known
   ConversionStep step;
   Moves moves;
   for (auto row = map.rows().lower_bound(first); row != map.rows().end() && row->first < end;
        ++row) {
-    if (!session_.pools().isMisplaced(row->second.block, leased.policy())) continue;
+    if (session_.pools().meets(rule, row->second.block, row->second.end)) continue;
     if (moves.size() == kMovesPerStep) {
       end = row->first;
       break;

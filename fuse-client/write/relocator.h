@@ -19,7 +19,8 @@ class Relocator {
             LeaseRecalls& recalls);
   KJ_DISALLOW_COPY(Relocator);
 
-  Task<Outcome<ConversionStep>> relocate(kj::Own<File> file, uint64_t first, kj::Own<File> keeper);
+  Task<Outcome<ConversionStep>> relocate(kj::Own<File> file, uint64_t first, PlacementRule rule,
+                                         kj::Own<File> keeper);
   // One step of Policies::convert(), from the row with that index on. REQUIRES: it is not dropped.
 
  private:
@@ -32,7 +33,7 @@ class Relocator {
   using Moves = std::vector<Move>;
 
   Task<Outcome<ConversionStep>> relocateLeased(LeasedFile& leased, uint64_t first,
-                                               LeasedFile& keeper);
+                                               PlacementRule rule, LeasedFile& keeper);
   Task<Errno> moveBlocks(LeasedFile& leased, Moves& moves, LeasedFile& keeper);
   Task<Errno> copyAndSync(LeasedFile& leased, Moves& moves);
   Task<Errno> copyBlock(LeasedFile& leased, Move& move);

@@ -45,6 +45,7 @@ struct Writer::Writing : WriteRequest {
   const uint32_t losses = file->losses();   // when it arrived
   uint64_t hurries = 0;                     // of the WriteWindow, when this attempt began
   uint64_t era = 0;                         // in which it was accepted; 0: not yet
+  std::optional<uint64_t> suspensions = {};  // of the file, when this attempt got the lease
   kj::Own<WriteJournal::Entry> entry = {};  // has the data from then on, if there are journals
 
   void complete(LeasedFile& leased, uint32_t bytes) {
@@ -103,16 +104,19 @@ Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   auto era = session_.era();
   kj::Promise<Outcome<uint32_t>> work = perform(*writing, request, *reply);
   auto tried = co_await attempt(kj::mv(work));
-  if (tried.failure != nullptr && writing->era == session_.era() && writing->file->held()) {
+  bool isSuspended = writing->suspensions.value_or(writing->file->lease().suspensions()) !=
+                     writing->file->lease().suspensions();
+  if (tried.failure != nullptr && writing->era == session_.era() && writing->file->held() &&
+      !isSuspended) {
     auto leased = leases_.guard(*writing->file, writing->file->lease().use());
     writing->complete(leased, 0);
   }
-  bool interrupted = false;  // by the end of the session
+  bool hasEnded = kj::max(era, writing->era) != session_.era();
+  bool interrupted = false;  // by the end of the session, or a suspension
   bool isWhole = false;
   KJ_IF_MAYBE(result, tried.value) {
     isWhole = result->ok() && **result == asked;
-    interrupted = journals_.enabled() && result->err() == Errno::IO &&
-                  kj::max(era, writing->era) != session_.era();
+    interrupted = journals_.enabled() && result->err() == Errno::IO && (hasEnded || isSuspended);
   }
   if (!isWhole) files_.recentWrites().forget(writing->file->ino());
   if (interrupted && writing->era != 0 && writing->entry->change.bytes == asked) {
@@ -121,7 +125,8 @@ Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
     co_await writing->file->recovered();
     if (writing->losses == writing->file->losses() && writing->requester.allowsEra(session_.era()))
       tried.value = Outcome<uint32_t>(asked);
-  } else if (interrupted && writing->era == 0 && reply->awaited() && !writing->how.fromWriteback) {
+  } else if (interrupted && writing->era == 0 && reply->awaited() &&
+             !(writing->how.fromWriteback && hasEnded)) {
     tasks_.add(run(kj::mv(writing), kj::mv(reply)));
     co_return;
   }
@@ -148,12 +153,14 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, PendingIo::Request& re
   const auto& how = writing.how;
   auto endOfFile = [&]() { return file.io().endBefore(file.map().size(), request.id()); };
   writing.hurries = files_.window().hurries();
+  writing.suspensions.reset();
   if (how.fromWriteback && files_.hasStalePages()) co_return Errno::IO;  // an ended session's (S3)
 
   // Take the lease, wait for earlier writes, and lock.
   auto acquired = co_await leases_.acquire(file, how.append);
   if (!acquired.ok()) co_return acquired.err();
   auto& leased = *acquired;
+  writing.suspensions = file.lease().suspensions();
   request.served();
   auto order = orderOf(file, writing);
   co_await file.io().done(order.after, order.from, order.end, request.id());

@@ -85,8 +85,9 @@ Task<Errno> ZeroWriter::zeroPart(LeasedFile& leased, uint64_t index, uint32_t fr
   kj::Array<kj::byte> filled;
   auto rowEnd = leased.map().endOf(index);
   if (to - from > kBlindZeroBytesMax) {
-    auto map = co_await storage_.reader().filled(leased.map().blockOf(index), rowEnd,
-                                                 leased.file().lease().view());
+    auto block = leased.map().blockOf(index);
+    auto map = co_await leased.file().storeRequests().track(
+        block.chain(), storage_.reader().filled(block, rowEnd, leased.file().lease().view()));
     if (!leased.valid()) co_return Errno::IO;
     if (map.ok()) filled = kj::mv(*map);
   }

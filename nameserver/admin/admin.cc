@@ -135,8 +135,11 @@ Task<void> Admin::rows(Ctx<schema::Admin::RowsParams, schema::Admin::RowsResults
   auto rows = queries_.rows(InodeId(params.getIno()), params.getFirst(), UINT64_MAX, max);
   results.setErr(rows.err());
   if (!rows.ok()) co_return;
-  if (auto store = queries_.store(); params.getFirst() == 0)
-    toWire(meta::policyOf(store, InodeId(params.getIno())), results.initPolicy());
+  if (auto store = queries_.store(); params.getFirst() == 0) {
+    InodeId ino(params.getIno());
+    toWire(meta::policyOf(store, ino), results.initPolicy());
+    results.setColdAboveBytes(meta::coldAboveBytes(store, ino, env_.clock.wallTime().sec));
+  }
   results.setAtEnd(rows->size() < max);
   auto list = results.initRows(static_cast<unsigned>(rows->size()));
   for (unsigned i = 0; i < list.size(); ++i) toWire((*rows)[i], list[i]);

@@ -30,14 +30,18 @@ ColdChoice chooseCold(const ColdDemand& demand, const StoredExtent& stored,
   if (demand.rules.empty()) return {};
   std::set<ErasureCode> codes;
   for (auto& [directory, rule] : demand.rules) codes.insert(rule.codeFor(facts.replicas));
-  auto choice = chooseForReplicas(codes, demand, stored.length, facts);
-  if (!stored.code) return choice;
-  auto asksForMore = [&](ErasureCode code) { return !code || code.parity > stored.code.parity; };
-  bool needsReplicas =
-      facts.replicas - 1 > stored.code.parity && std::ranges::any_of(codes, asksForMore);
-  if (codes.contains(stored.code) && !needsReplicas) return {ColdState::COLD};
+  if (!stored.code) return chooseForReplicas(codes, demand, stored.length, facts);
+  // It goes straight to the strongest form that its files ask for, whatever their age: on a way
+  // through replicas it might survive less than at either end.
+  auto parityOf = [&](ErasureCode code) { return code ? code.parity : facts.replicas - 1; };
+  auto strongest = std::ranges::max(codes, {}, [&](ErasureCode code) {
+    return std::tuple(parityOf(code), code == stored.code, !code);
+  });
+  if (strongest == stored.code) return {ColdState::COLD};
   if (stored.isLost) return {ColdState::SKIPPED};  // its fragments may yet come back
-  return choice.convertTo ? choice : ColdChoice{ColdState::RETURNING, ErasureCode()};
+  if (!strongest || (strongest.data == 1 && facts.isOnHardDisks))
+    return {ColdState::RETURNING, ErasureCode()};
+  return {ColdState::WAITING, strongest};
 }
 
 ColdCounts countCold(ColdState state, const StoredExtent& stored, uint8_t replicas) {

@@ -10,11 +10,6 @@
 
 namespace dfs {
 
-inline uint32_t coldThreshold(
-    uint32_t blockBytes) {  // blocks up to this length keep their replicas
-  return std::min(kSmallFileBytes, blockBytes / 16);
-}
-
 struct ColdDemand {
   // What the live files of a block ask for.
   std::map<InodeId, ColdRule> rules;  // by the directory of each policy under which one has a name

@@ -84,7 +84,7 @@ void ColdSchedule::nameChanges(meta::Store& store, InodeId ino, InodeId parent) 
     // Without a rule on either side, blocks that are returning may count for another policy now.
     if (meta::mayHoldBlocks(store, ino)) markAll();
   } else if (inode.allocated != 0) {
-    bool mayBeCold = inode.size > coldThreshold(inode.blockBytes);
+    bool mayBeCold = inode.size > meta::coldThreshold(inode);
     if (mayBeCold || meta::coldRuleIn(store, parent)) markFile(store, ino);
   }
 }

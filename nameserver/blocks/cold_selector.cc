@@ -1,6 +1,5 @@
 #include "nameserver/blocks/cold_selector.h"
 
-#include "common/cluster/conversion_floor.h"
 #include "nameserver/blocks/chain_class.h"
 #include "nameserver/meta/block_references.h"
 
@@ -50,11 +49,11 @@ ColdSelector::ColdSelector(Env& env, Queries& queries, StripeControl& cluster, L
 void ColdSelector::request(ScanRequests& requests) {
   schedule_.request(requests);
   obstacles_.clear();
-  shortOfSpace_.reset();
 }
 
 void ColdSelector::begin(ChainId chain) {
   schedule_.begin(chain);
+  cluster_.forgetConversions(chain);
   if (schedule_.isActive()) passes_[chain] = {BlockId(chain, 0)};
 }
 
@@ -68,7 +67,7 @@ Task<void> ColdSelector::select(const ScanPage& page, Pass& pass) {
   auto candidates = co_await gather(page, pass);
   if (candidates.empty()) co_return;
   auto facts = factsOf(page.chain);
-  for (auto& [stored, demand, choice] : candidates) {
+  for (auto& [stored, demand, choice, isAdmitted] : candidates) {
     choice = chooseCold(demand, stored, facts);
     if (choice.state == ColdState::OPEN) askBackIfQuiet(demand.leased, facts.nowSec);
     if (choice.state != ColdState::WAITING) continue;
@@ -113,7 +112,7 @@ Task<std::vector<ColdSelector::Candidate>> ColdSelector::gather(const ScanPage& 
 Task<ColdDemand> ColdSelector::demandOf(InodeId file, Walks& walks) {
   auto inode = queries_.store().inode(file).orDefault({});
   ColdDemand demand;
-  demand.threshold = coldThreshold(inode.blockBytes);
+  demand.threshold = meta::coldThreshold(inode);
   if (leases_.isHeld(file)) demand.leased = file;
   for (InodeId at;;) {
     auto store = queries_.store();
@@ -122,9 +121,7 @@ Task<ColdDemand> ColdSelector::demandOf(InodeId file, Walks& walks) {
     auto known = walks.policies.size();
     auto owner = meta::nearestPolicy(store, at, &walks.policies).directory;
     auto rule = demand.rules[owner] = meta::ownColdRule(store, owner);
-    // Without an age, no clock matters.
-    if (auto age = static_cast<int64_t>(rule.afterSec); age != 0)
-      demand.dueSec = std::max(demand.dueSec, std::min(inode.ctime.sec, INT64_MAX - age) + age);
+    demand.dueSec = std::max(demand.dueSec, meta::coldDueSec(inode, rule));
     if (slices_.exhausts(1 + walks.policies.size() - known)) co_await slices_.pause();
   }
 }
@@ -137,24 +134,6 @@ ColdFacts ColdSelector::factsOf(ChainId id) {
                            ? !hasMemberOn(view, chain.members, StorageClass::SSD)
                            : pool == StorageClass::HDD;
   return {chain.replicas, isOnHardDisks, env_.clock.wallTime().sec};
-}
-
-bool ColdSelector::hasRoom(ChainId id, ErasureCode from, ErasureCode to) {
-  const auto& chain = cluster_.view().chains.at(id);
-  if (!from) from = {1, static_cast<uint8_t>(chain.replicas - 1)};
-  if (to.data > 1 && to.width() * from.data <= from.width() * to.data)
-    return true;  // it does not grow
-  if (!shortOfSpace_) {
-    shortOfSpace_.emplace();
-    for (auto& store : cluster_.nodes()) {
-      if (!isAboveConversionFloor(store.freeBytes, store.totalBytes))
-        shortOfSpace_->insert(store.id);
-    }
-  }
-  auto isShort = [this](auto& member) { return shortOfSpace_->contains(member.node); };
-  if (!to) return std::ranges::none_of(chain.members, isShort);
-  const auto* stripe = chain.stripe(to);
-  return stripe == nullptr || std::ranges::none_of(stripe->members, isShort);
 }
 
 BlockTail ColdSelector::tailOf(const StoredExtent& stored) {
@@ -174,33 +153,47 @@ void ColdSelector::askBackIfQuiet(InodeId file, int64_t nowSec) {
 
 // --- the head ---
 
+bool ColdSelector::admit(std::vector<Candidate>& candidates, Tally& tally) {
+  bool hasAdded = false;
+  for (auto& one : candidates) {
+    if (!one.choice.convertTo || one.isAdmitted) continue;
+    auto verdict = cluster_.admitConversion(one.conversion());
+    one.isAdmitted = verdict.isAdmitted;
+    hasAdded |= verdict.isAdmitted;
+    if (!verdict.obstacle.empty()) tally.obstacle = kj::mv(verdict.obstacle);
+  }
+  return hasAdded;
+}
+
 Task<void> ColdSelector::askHead(ChainId chain, std::vector<Candidate>& candidates, Pass& pass) {
   auto above = std::exchange(pass.askedUpTo, candidates.back().stored.block);
-  StoredExtents wanted;
-  for (auto& one : candidates) {
-    if (auto to = one.choice.convertTo; to && !hasRoom(chain, one.stored.code, *to)) {
-      if (*to) pass.tally.codes.insert(*to);
-      one.choice.convertTo.reset();
-      pass.tally.obstacle = conversionObstacle(Errno::NO_SPACE);
+  bool asks = admit(candidates, pass.tally) || schedule_.mayHaveQueue(chain);
+  while (asks) {
+    StoredExtents wanted;
+    for (auto& one : candidates) {
+      if (one.isAdmitted) wanted.emplace_back(one.stored).code = one.conversion().to;
     }
-    if (!one.choice.convertTo) continue;
-    wanted.push_back(one.stored);
-    wanted.back().code = *one.choice.convertTo;
-  }
-  if (wanted.empty() && !schedule_.mayHaveQueue(chain)) co_return;
-  Outcome<ConversionAnswer> answer = Errno::AGAIN;
-  auto replicas = servingReplicas(cluster_.view(), chain);
-  if (!replicas.empty())
-    answer =
-        co_await askConversions(env_, cluster_, replicas[0], above, pass.askedUpTo, kj::mv(wanted));
-  auto failure = answer.ok() ? answer->lastFailure : answer.err();
-  if (failure != Errno::OK) pass.tally.failure = failure;
-  if (answer.err() == Errno::AGAIN) pass.findings.hasDue = pass.findings.hasQueued = true;
-  if (!answer.ok()) co_return;
-  std::ranges::sort(answer->unsuitable);
-  for (auto& one : candidates) {
-    if (std::ranges::binary_search(answer->unsuitable, one.stored.block))
+    Outcome<ConversionAnswer> answer = Errno::AGAIN;
+    auto replicas = servingReplicas(cluster_.view(), chain);
+    if (!replicas.empty())
+      answer = co_await askConversions(env_, cluster_, replicas[0], above, pass.askedUpTo,
+                                       kj::mv(wanted));
+    auto failure = answer.ok() ? answer->lastFailure : answer.err();
+    if (failure != Errno::OK) pass.tally.failure = failure;
+    if (answer.err() == Errno::AGAIN) pass.findings.hasDue = pass.findings.hasQueued = true;
+    if (!answer.ok()) co_return;
+    std::ranges::sort(answer->unsuitable);
+    bool hasRefunded = false;
+    for (auto& one : candidates) {
+      if (!one.isAdmitted || !std::ranges::binary_search(answer->unsuitable, one.stored.block))
+        continue;
+      cluster_.refundConversion(one.conversion());
       one.choice = {ColdState::SKIPPED};
+      one.isAdmitted = false;
+      hasRefunded = true;
+    }
+    // Otherwise the same unsuitable blocks would use up a tight budget in every pass.
+    asks = hasRefunded && admit(candidates, pass.tally);
   }
 }
 
@@ -233,7 +226,7 @@ void ColdSelector::count(const Candidate& block, uint8_t replicas, Pass& pass) {
   if (state == ColdState::RECENT)
     findings.nextDueSec = std::min(findings.nextDueSec, block.demand.dueSec);
   findings.hasDue |= counts.dueBytes() != 0;
-  findings.hasQueued |= convertTo.has_value();
+  findings.hasQueued |= block.isAdmitted;
 }
 
 void ColdSelector::finish(ChainId chain) {

@@ -5,7 +5,7 @@
 // Directory 0 stands for the default policy. A chain that cannot be scanned keeps its last result.
 //
 // Thread: the loop's. Owner: BlockSurveys, for one term; it outlives the BlockScanner.
-// Invariant: nothing is stored, and no data depends on a choice being right or recent.
+// Invariant: nothing is stored. No byte depends on a choice being recent, and redundancy only until the next pass.
 
 #include "common/async/work_budget.h"
 #include "nameserver/blocks/cold_choice.h"
@@ -51,6 +51,12 @@ class ColdSelector final : public BlockVisitor {
     StoredExtent stored;
     ColdDemand demand = {};
     ColdChoice choice = {};
+    bool isAdmitted = false;
+
+    BlockConversion conversion() const {
+      return {stored.block.chain(), stored.code, choice.convertTo.value_or(ErasureCode()),
+              stored.length};
+    }
   };
   struct Pass {
     BlockId askedUpTo;
@@ -68,7 +74,7 @@ class ColdSelector final : public BlockVisitor {
   Task<void> askHead(ChainId chain, std::vector<Candidate>& candidates, Pass& pass);
 
   ColdFacts factsOf(ChainId id);
-  bool hasRoom(ChainId id, ErasureCode from, ErasureCode to);
+  bool admit(std::vector<Candidate>& candidates, Tally& tally);  // true: some more are admitted
   BlockTail tailOf(const StoredExtent& stored);
   void askBackIfQuiet(InodeId file, int64_t nowSec);
   static void count(const Candidate& block, uint8_t replicas, Pass& pass);
@@ -86,7 +92,6 @@ class ColdSelector final : public BlockVisitor {
   std::map<InodeId, Figures> byPolicy_;
   Figures total_;
   std::map<ErasureCode, std::string> obstacles_;  // until the next request()
-  std::optional<std::set<NodeId>> shortOfSpace_;  // likewise
 };
 
 }  // namespace dfs

@@ -146,13 +146,15 @@ struct ColdModel : ColdTree {
   std::map<uint64_t, ErasureCode> rules, expected;  // by directory; by block
 };
 
-TEST(ColdSelector, ACopyUnderAStrongerCodeGetsReplicasOnlyIfTheySurviveMore) {
+TEST(ColdSelector, ASharedBlockGoesToTheStrongestFormThatItsFilesAskFor) {
   ColdDemand demand;
-  demand.rules = {{InodeId(1), {{4, 2}}}, {InodeId(2), {{4, 3}}}};
+  demand.rules = {{InodeId(1), {{4, 2}}}, {InodeId(2), {}}};
   StoredExtent stored{.block = {}, .length = 1000, .code = {4, 2}};
   EXPECT_EQ(chooseCold(demand, stored, {.replicas = 2}).state, ColdState::COLD);
   EXPECT_EQ(chooseCold(demand, stored, {.replicas = 3}).state, ColdState::COLD);
   EXPECT_EQ(chooseCold(demand, stored, {.replicas = 4}).state, ColdState::RETURNING);
+  demand.rules[InodeId(3)] = {{4, 3}};
+  EXPECT_EQ(chooseCold(demand, stored, {.replicas = 2}).convertTo, (ErasureCode{4, 3}));
 }
 
 TEST(ColdSelector, AgreesWithAModel) {

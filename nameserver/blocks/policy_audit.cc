@@ -28,6 +28,7 @@ bool isInStateDirectory(meta::Store& store, InodeId directory, meta::Inherited<b
 struct PolicyAudit::Owners {
   std::map<InodeId, StoragePolicy> policies;  // by their directory
   StoragePolicy strongest;
+  uint32_t coldAboveBytes = kNeverCold;
   bool isUncounted = false;  // it has no name yet, or one under /.dfs
 };
 
@@ -39,7 +40,10 @@ struct PolicyAudit::Walks {
 };
 
 PolicyAudit::PolicyAudit(Clock& clock, Queries& queries, ViewSource& cluster)
-    : queries_(queries), cluster_(cluster), slices_(clock.timer(), kAuditReadsPerSlice) {
+    : clock_(clock),
+      queries_(queries),
+      cluster_(cluster),
+      slices_(clock.timer(), kAuditReadsPerSlice) {
   auto store = queries_.store();
   isActive_ = meta::hasHadPolicies(store);
   usualReplicas_ = meta::replicasOf(store, {});
@@ -50,8 +54,15 @@ PolicyAudit::PolicyAudit(Clock& clock, Queries& queries, ViewSource& cluster)
 
 void PolicyAudit::beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next) {
   using meta::Table;
-  bool isPolicy = table == Table::META && key.size() == sizeof(meta::Key<2>) &&
-                  meta::keyNumber(key, 0) == static_cast<uint64_t>(meta::MetaKey::POLICY);
+  auto isRecord = [&](meta::MetaKey kind) {
+    return table == Table::META && key.size() == sizeof(meta::Key<2>) &&
+           meta::keyNumber(key, 0) == static_cast<uint64_t>(kind);
+  };
+  if (isActive_ && isRecord(meta::MetaKey::COLD_RULE)) {
+    auto store = queries_.store();
+    if (meta::mayHoldBlocks(store, InodeId(meta::keyNumber(key, 1)))) doubtEverything();
+  }
+  bool isPolicy = isRecord(meta::MetaKey::POLICY);
   bool mayMatter = table == Table::ROW || table == Table::LINK || table == Table::CHAIN;
   if (!isPolicy && !(isActive_ && mayMatter)) return;
   auto store = queries_.store();
@@ -119,6 +130,10 @@ void PolicyAudit::nameAdded(meta::Store& store, InodeId ino, InodeId parent) {
   if (auto unnamed = meta::orphanPolicy(store, ino)) before.policy = unnamed->policy;
   bool inherits = !meta::ownPolicy(store, ino);
   if (inherits && before.policy != after.policy) return doubtEverything();
+  auto coldBefore = meta::ownColdRule(store, before.directory);
+  if (inherits && coldBefore && before.policy.storageClass != StorageClass::ANY &&
+      coldBefore != meta::ownColdRule(store, after.directory))
+    return doubtEverything();
   // The same blocks are misplaced as before, but they may count for another directory.
   meta::Inherited<bool> walk;
   if (!from || (inherits && before.directory != after.directory) ||
@@ -193,14 +208,17 @@ Task<void> PolicyAudit::count(const ScanPage& page, PoolId pool, uint8_t replica
       }
       pass.last = use;
       auto& owners = walks.files[use.ino];
-      if (owners.strongest.accepts(pool)) continue;
+      auto isMet = [&](StoragePolicy policy) {
+        return PlacementRule{policy, usualReplicas_, owners.coldAboveBytes}.isMetBy(pool, use.end);
+      };
+      if (isMet(owners.strongest)) continue;
       auto store = queries_.store();
       auto file = store.inode(use.ino).orDefault({});
       auto row = store.row(use.ino, use.index).orDefault({});
       if (row.block != use.block || meta::deadRow(store, file, use.index, row)) continue;
       pass.tally.hasUncounted |= owners.isUncounted;
       for (auto& [directory, policy] : owners.policies) {
-        if (policy.accepts(pool)) continue;
+        if (isMet(policy)) continue;
         auto& sum = pass.tally.counts[directory];
         sum.bytes += row.allocated();
         if (replicas < (policy.replicas != 0 ? policy.replicas : usualReplicas_))
@@ -222,6 +240,8 @@ Task<PolicyAudit::Owners> PolicyAudit::ownersOf(InodeId file, Walks& walks) {
         values.push_back(meta::policyOf(store, file));
       }
       owners.strongest = meta::strongestOf(store, values);
+      owners.coldAboveBytes =
+          meta::coldAboveBytes(store, file, clock_.wallTime().sec, &walks.policies);
       co_return owners;
     }
     auto known = walks.policies.size() + walks.inState.size();

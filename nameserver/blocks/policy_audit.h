@@ -8,7 +8,8 @@
 // its last result. Nothing is stored, and nothing is read until the cluster has had a policy.
 //
 // Thread: the loop's. Owner: BlockSurveys, for one term; it outlives the BlockScanner.
-// Invariant: while isScanned() is true for a directory, its counts are not too low.
+// Invariant: while isScanned() is true for a directory, its counts are not too low, except for
+// files that were due to be cold when their chain was last scanned, and have changed since.
 
 #include "common/async/work_budget.h"
 #include "nameserver/blocks/block_visitor.h"
@@ -79,6 +80,7 @@ class PolicyAudit final : public BlockVisitor {
   Task<Owners> ownersOf(InodeId file, Walks& walks);  // count() owns `walks`
   void forget(InodeId directory);
 
+  Clock& clock_;
   Queries& queries_;
   ViewSource& cluster_;
   WorkBudget slices_;

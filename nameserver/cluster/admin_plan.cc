@@ -7,7 +7,7 @@
 #include "nameserver/cluster/chain_maker.h"
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/class_assignment.h"
-#include "nameserver/cluster/progress.h"
+#include "nameserver/cluster/drain_plan.h"
 #include "nameserver/cluster/stripes/stripe_planner.h"
 
 #include <algorithm>
@@ -63,15 +63,18 @@ struct AdminPlanner {
     return "";
   }
 
-  size_t lastCopies() const {
+  size_t lastCopies(bool countsEmpty = true) const {
     // Chains of which it may have what no store in service has.
+    const auto& own = stores.at(node.id);
     size_t count = 0;
     for (auto& [id, chain] : view.chains) {
       auto other = [&, of = id](const ChainMember& m) {
         auto& summary = stores.at(m.node);
         return m.node != node.id && m.state == MemberState::SERVING && summary.hasSoundCopyOf(of);
       };
-      count += chain.stateOf(node.id) != nullptr &&
+      bool isEmpty = own.counted && own.heldOf(id) == 0 && chain.stripes.empty() &&
+                     chain.stateOf(node.id).orDefault({}) == MemberState::SERVING;
+      count += chain.stateOf(node.id) != nullptr && (countsEmpty || !isEmpty) &&
                std::none_of(chain.members.begin(), chain.members.end(), other);
     }
     return count;
@@ -94,34 +97,22 @@ struct AdminPlanner {
 
   size_t dependentStripes() const { return stripesDependingOn(view, stores, node.id); }
 
-  Work stripesToDrain() const {
-    auto then = changedStores();
-    for (auto& [id, chain] : view.chains) {
-      if (isInStripes(chain, node.id)) then.chains[id] = chain;
-    }
-    if (then.chains.empty()) return {};
-    SoundStripes sound;
-    return planStripes(then, stores, {}, sound).healing.ofStore[node.id];
-  }
-
   AdminPlan drain() {
-    if (node.role.duty == Duty::DRAINING) return unchanged(" is being drained already");
+    bool isDraining = node.role.duty == Duty::DRAINING;
+    if (isDraining && (!command.force || node.role.isForced))
+      return unchanged(" is being drained already");
+    if (command.force && !supports(view.format, Feature::FORCED_DRAINS))
+      return {{Errno::NOT_SUP,
+               "--force needs a newer metadata format: run `dfs upgrade finalize` first"}};
     node.role.duty = Duty::DRAINING;
-    node.role.sinceSec = nowSec;
-    auto then = changedStores();
-    for (auto& [id, chain] : view.chains) {
-      if (chain.stateOf(node.id) != nullptr) then.chains[id] = chain;
+    node.role.isForced = command.force;
+    auto forecast = forecastDrain(view, stores, pools, node);
+    if (!isDraining) {
+      node.role.sinceSec = nowSec;
+      node.role.bytes = forecast.bytes;
     }
-    auto work = heal(then, stores, pools).ofStore[node.id];
-    work.add(stripesToDrain());
-    node.role.bytes = work.bytes;
-    auto text = sizeText(static_cast<double>(work.bytes)) + " in " + std::to_string(work.chains) +
-                " " + unitsOf(work) + " move from " + node.name +
-                " to other stores; it serves them until they have arrived";
-    if (work.stuck != 0)
-      text += ". " + std::to_string(work.stuck) + " " + unitsOf(work) +
-              " cannot move yet: " + wordsOf(work.why).reason;
-    return granted(text + policiesLeftShort());
+    return granted(forecast.text + toleranceLostWithout(view, pools, node.id) +
+                   policiesLeftShort());
   }
 
   AdminPlan cancelDrain() {
@@ -136,7 +127,7 @@ struct AdminPlanner {
                "maintenance lasts from a second to 30 days; drain a store that will be down for "
                "longer"}};
     }
-    auto last = stores.at(node.id).alive ? lastCopies() : 0;
+    auto last = stores.at(node.id).alive ? lastCopies(false) : 0;
     if (last != 0 && !command.force) {
       return {{Errno::BUSY, node.name + " alone serves " + std::to_string(last) +
                                 " chains: their files would be unavailable while it is down"}};
@@ -184,7 +175,7 @@ struct AdminPlanner {
       text += ", except cold blocks with enough fragments elsewhere";
     if (dependent != 0)
       text += "; cold data in " + counted(dependent, "stripe", "stripes") + " may be lost";
-    return text + policiesLeftShort();
+    return text + toleranceLostWithout(view, pools, node.id) + policiesLeftShort();
   }
 
   void forgetLatecomer(ChainInfo& chain) const {
@@ -296,7 +287,8 @@ std::string shortageFor(uint8_t replicas, uint64_t dataBytes, const View& view, 
 }
 
 AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const Pool& pool,
-                           const StoreSummaries& stores, const StoreRegistry& registry) {
+                           const StoreSummaries& stores, const StoreRegistry& registry,
+                           bool hasStatedCount) {
   auto current = pool.replicas();
   auto wanted = command.replicas;
   if (wanted == 0 || wanted > kReplicasMax)
@@ -325,6 +317,10 @@ AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const 
               sizeText(static_cast<double>(dataBytes + coldCopyBytes) * std::abs(wanted - current));
   if (wanted < current) {
     text += " of surplus replicas will be deleted";
+    if (hasStatedCount)
+      text +=
+          ". Files that are older than their directory's replica count follow too: see `dfs policy "
+          "ls`";
     if (wanted == 1) text += ". With one replica, any failed disk or damaged block loses data";
     return granted(text);
   }
@@ -393,7 +389,8 @@ AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const 
                            const StoreRegistry& registry, int64_t nowSec) {
   auto stores = registry.summaries(view);
   if (command.what == Order::SET_REPLICAS)
-    return planReplicaCount(command, view, Pool(view, pools.settings().replicas), stores, registry);
+    return planReplicaCount(command, view, Pool(view, pools.settings().replicas), stores, registry,
+                            pools.isCountInUse(pools.replicas()));
   bool isAboutClasses = command.what == Order::SET_CLASS || command.what == Order::USE_CLASSES;
   if (isAboutClasses && !supports(view.format, Feature::STORAGE_CLASSES)) {
     return {{Errno::NOT_SUP,

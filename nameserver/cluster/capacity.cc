@@ -1,5 +1,6 @@
 #include "nameserver/cluster/capacity.h"
 
+#include "common/cluster/space_rule.h"
 #include "nameserver/cluster/spread.h"
 
 #include <algorithm>
@@ -52,7 +53,7 @@ Domains fewestDomains(const View& view, const Spread& spread, const Pool& pool, 
 
 template <typename Counts>
 Space spaceOfMembers(const View& view, const StoreRegistry& registry, const Pool& pool,
-                     Counts counts) {
+                     Counts counts, bool isGuest = false) {
   std::unordered_set<uint64_t> members;
   for (auto& [id, chain] : view.chains) {
     if (!counts(chain)) continue;
@@ -67,6 +68,7 @@ Space spaceOfMembers(const View& view, const StoreRegistry& registry, const Pool
       continue;
     auto liveness = registry.find(id);
     if (liveness != nullptr && liveness->space.total != 0) stores[id] = liveness->space;
+    if (isGuest && stores.contains(id)) stores[id].reserve += stores[id].total / kBackgroundShare;
     if (liveness == nullptr && node.online &&
         registry.nowMs() - registry.startMs() < kSpaceSettleMs)
       settled = false;
@@ -104,10 +106,12 @@ Space usableSpace(const View& view, const Pool& pool, const std::map<NodeId, Sto
 Space policySpace(const View& view, const StoreRegistry& registry, const Pools& pools,
                   StoragePolicy policy) {
   Space sum{0, 0, true};
-  for (auto id : pools.of(policy)) {
+  auto ids = pools.of(policy);
+  for (auto id : ids) {
+    bool isGuest = view.reservesSsds && ids.size() > 1 && id.storageClass == StorageClass::SSD;
     Pool pool(view, pools.settings().replicas, id);
-    auto space =
-        spaceOfMembers(view, registry, pool, [&](auto& chain) { return pool.owns(chain); });
+    auto space = spaceOfMembers(
+        view, registry, pool, [&](auto& chain) { return pool.owns(chain); }, isGuest);
     sum = {sum.bytes + space.bytes, sum.bytesFree + space.bytesFree, sum.settled && space.settled};
   }
   return sum;

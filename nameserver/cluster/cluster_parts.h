@@ -8,6 +8,7 @@
 #include "nameserver/cluster/placement.h"
 #include "nameserver/cluster/reclaim.h"
 #include "nameserver/cluster/registry_service.h"
+#include "nameserver/cluster/stripes/conversion_budget.h"
 #include "nameserver/cluster/witnesses.h"
 
 namespace dfs {
@@ -57,6 +58,13 @@ class ClusterParts final : public Cluster {
   StripeOutlook stripeOutlook(ErasureCode code) override;
   const StripeReport* stripeReport(StripeId id) override;
   StripeCounts stripeCounts() override { return controller_.stripes().survey().counts; }
+  ConversionVerdict admitConversion(const BlockConversion& conversion) override {
+    return conversions_.admit(conversion);
+  }
+  void refundConversion(const BlockConversion& conversion) override {
+    conversions_.refund(conversion);
+  }
+  void forgetConversions(ChainId chain) override { conversions_.forget(chain); }
   std::vector<StorageClass> separateClasses() override;
   Space classSpace(StorageClass storageClass) override;
   bool isFull(StorageClass storageClass) override;
@@ -91,6 +99,7 @@ class ClusterParts final : public Cluster {
   ViewPublisher publisher_;
   ChainController controller_;
   Reclaim reclaim_;
+  ConversionBudget conversions_{publisher_.view(), registry_};
   WorkBudget viewBudget_{env_.clock.timer(), kRecordsPerSlice / 2};
   kj::Own<Leash> leash_;
 };

@@ -59,6 +59,11 @@ class StripeControl : public virtual StoreAccess {
   virtual const StripeReport* stripeReport(StripeId id) = 0;
   // The latest of the chain's head, perhaps of an earlier epoch. Null: none. Valid until the next wait.
   virtual StripeCounts stripeCounts() = 0;  // about a second old
+
+  virtual ConversionVerdict admitConversion(
+      const BlockConversion& conversion) = 0;                            // reserves its space
+  virtual void refundConversion(const BlockConversion& conversion) = 0;  // it will not happen
+  virtual void forgetConversions(ChainId chain) = 0;  // before all of them are requested anew
 };
 
 class Fences : public virtual ViewSource {

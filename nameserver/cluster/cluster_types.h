@@ -5,6 +5,7 @@
 #include "nameserver/cluster/bad_block_report.h"
 #include "nameserver/cluster/latency.h"
 #include "nameserver/cluster/progress.h"
+#include "nameserver/cluster/spread.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -109,9 +110,20 @@ struct NodeStatus {
 struct StripeOutlook {
   // What the stores offer to a code.
   uint64_t bytes = 0, bytesFree = 0;           // of user data, if all of it had that code
-  uint8_t diskFailures = 0, hostFailures = 0;  // that a cold block survives
+  FailureTolerance tolerance = {};             // of a cold block
   bool canHeal = false;       // another host can take the place of one that is lost
   std::string obstacle = {};  // why no stripe can be made now, and the remedy; empty: one can
+};
+
+struct BlockConversion {
+  ChainId chain;
+  ErasureCode from, to;  // none: replicas
+  uint32_t length = 0;
+};
+
+struct ConversionVerdict {
+  bool isAdmitted = false;
+  std::string obstacle = {};  // with the remedy; empty if it only waits for other conversions
 };
 
 struct StripeCounts {

@@ -30,8 +30,12 @@ Nodes without(Nodes nodes, NodeId node) {
 
 class Healer {
  public:
-  Healer(const View& view, const StoreSummaries& summaries, const Pools& pools)
-      : view_(view), pools_(pools), state_(view, summaries), search_(view.version) {}
+  Healer(const View& view, const StoreSummaries& summaries, const Pools& pools, Horizon horizon)
+      : view_(view),
+        pools_(pools),
+        horizon_(horizon),
+        state_(view, summaries),
+        search_(view.version) {}
 
   size_t advance() {
     // Does a little, and tells how much, in records visited. 0: it is done.
@@ -174,8 +178,15 @@ class Healer {
       auto isApart = [&s](auto& m) { return isServing(m) && s.summary.apart.contains(m.node); };
       if (!fits(s.id)) return Obstacle::SPREAD;
       if (std::ranges::any_of(chain.members, isApart)) return Obstacle::APART;
-      bool hasRoom = s.summary.room >= s.comingBytes + state_.missingAt(chain, s.id) + spareBytes;
-      return hasRoom ? Obstacle::NONE : Obstacle::NO_ROOM;
+      auto bytes = state_.missingAt(chain, s.id);
+      if (s.summary.room < s.comingBytes + bytes + spareBytes) return Obstacle::NO_ROOM;
+      bool isWithinClass = state_.atRest(chain) && std::ranges::all_of(chain.members, [&](auto& m) {
+                             return state_.store(m.node).storageClass == s.storageClass ||
+                                    state_.groupOf(chain).isEverything();
+                           });
+      if (state_.budget().admits({s.id, bytes, state_.claimOf(chain, s.id), isWithinClass}))
+        return Obstacle::NONE;
+      return lackOfSpareRoom(state_.groupOf(chain).storageClass);
     };
   }
 
@@ -193,9 +204,11 @@ class Healer {
     // True also if it has to wait for its turn.
     if (choice.store == nullptr) return false;
     auto node = choice.store->id;
-    if (state_.store(node).coming[lacksReplicas(chain)] >= kChainsComingMax ||
-        chain.members.size() >= kMembersMax)
+    bool isBusy = choice.store->coming[lacksReplicas(chain)] >= kChainsComingMax;
+    if ((isBusy && horizon_ == Horizon::NEXT_STEP) || chain.members.size() >= kMembersMax)
       return true;
+    if (!result_.takesHistory && state_.claimOf(chain, node) == SpaceClaim::URGENT)
+      result_.takesHistory = state_.budget().shortensClass(node, state_.missingAt(chain, node));
     chain.members.push_back({node, MemberState::WAITING, 0});
     state_.enter(chain, chain.members.back());
     expectLeaver(chain);
@@ -214,6 +227,12 @@ class Healer {
       auto choice = replacement(group.all, chain, fits);
       if (choice.store == nullptr && !group.isEverything())
         choice = replacement(state_.everything().all, chain, fits);
+      // A member that refuses more is the store that came closest.
+      for (auto& m : chain.members) {
+        if (!isServing(m) && state_.store(m.node).takes() && state_.budget().isBelowFloor(m.node) &&
+            !state_.store(m.node).full())
+          choice.why = std::max(choice.why, lackOfSpareRoom(group.storageClass));
+      }
       if (!add(chain, choice))
         progress_.noteUntaken(chain.id, std::max(choice.why, Obstacle::NO_STORE));
     }
@@ -327,6 +346,7 @@ class Healer {
 
   const View& view_;
   const Pools& pools_;
+  const Horizon horizon_;
   HealingState state_;
   CandidateSearch<ChainStore> search_;
   std::vector<std::pair<const ChainInfo*, uint64_t>> resting_;  // chains at rest, and their bytes
@@ -339,8 +359,8 @@ class Healer {
 
 }  // namespace
 
-Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools) {
-  Healer healer(view, stores, pools);
+Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools, Horizon horizon) {
+  Healer healer(view, stores, pools, horizon);
   while (healer.advance() != 0) continue;
   return healer.result();
 }
@@ -348,7 +368,7 @@ Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools)
 Task<Healing> healInSlices(const View& view, const StoreSummaries& stores, const Pools& pools,
                            WorkBudget& budget) {
   co_await budget.spend(view.chains.size());
-  Healer healer(view, stores, pools);
+  Healer healer(view, stores, pools, Horizon::NEXT_STEP);
   for (auto work = view.chains.size() + 1; work != 0; work = healer.advance()) {
     if (budget.exhausts(work)) co_await budget.pause();
   }

@@ -11,7 +11,8 @@
 //   3. No move brings copies closer together (spread.h).
 //   4. A move that evens out leaves the giver at least as full as the taker, so nothing moves back.
 //   5. A store gets kChainsComingMax chains at a time that lack a copy, and as many others. A chain that is stuck takes no such place.
-//   6. A call takes time in proportion to the chains: in a large cluster only some stores are considered for each.
+//   6. Each move is admitted by the SpaceBudget.
+//   7. A call takes time in proportion to the chains: in a large cluster only some stores are considered for each.
 
 #include "common/async/task.h"
 #include "common/async/work_budget.h"
@@ -23,12 +24,15 @@ namespace dfs {
 inline constexpr size_t kChainsComingMax = 8;
 
 enum class Obstacle {
-  // Of the first four, a later one is a store that came closer to taking the chain.
+  // Up to NO_SPARE_HDD, a later one is a store that came closer to taking the chain.
   NONE,
   NO_STORE,  // every store that is in service has the chain already
   SPREAD,    // the others lie on the host, or in the zone, of another copy
   APART,     // or do not reach its members
   NO_ROOM,
+  NO_SPARE_ROOM,  // what they have is kept for history and writes (H14)
+  NO_SPARE_SSD,   // likewise, and the data belongs on that class
+  NO_SPARE_HDD,
   NOT_SERVED,  // nobody has it to give
   BAD_BLOCKS,
   OTHERS_AWAY,
@@ -56,9 +60,13 @@ struct Healing {
   Work lacking;                    // of chains with too few members
   Work evening;                    // all else that is under way
   Work rebuilding;                 // of degraded stripes
+  bool takesHistory = false;       // urgent work was admitted to a class that is short (H14)
 };
 
-Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools);
+enum class Horizon { NEXT_STEP, ALL_MOVES };  // the latter is for a forecast, and lifts invariant 5
+
+Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools,
+             Horizon horizon = Horizon::NEXT_STEP);
 // Each serving chain first gets the replica count of its pool. All pools are planned together, since
 // they compete for the stores' space and for the places of invariant 5.
 Task<Healing> healInSlices(const View& view, const StoreSummaries& stores, const Pools& pools,

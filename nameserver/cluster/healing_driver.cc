@@ -11,6 +11,7 @@ void addStripeWork(Healing& healing, const Healing& ofStripes) {
   for (auto& [node, work] : ofStripes.ofStore) healing.ofStore[node].add(work);
   healing.evening.add(ofStripes.evening);
   healing.rebuilding = ofStripes.rebuilding;
+  healing.takesHistory = healing.takesHistory || ofStripes.takesHistory;
 }
 
 }  // namespace

@@ -4,7 +4,10 @@
 
 namespace dfs {
 
-HealingState::HealingState(const View& view, const StoreSummaries& summaries) : spread_(view) {
+HealingState::HealingState(const View& view, const StoreSummaries& summaries)
+    : view_(view),
+      spread_(view),
+      budget_(view, summaries, [this](NodeId id) { return store(id).comingBytes; }) {
   for (const auto& [id, summary] : summaries) {
     const auto& node = view.nodes.at(id);
     auto storageClass = node.isIn(StorageClass::SSD) ? StorageClass::SSD : StorageClass::HDD;
@@ -45,7 +48,9 @@ bool HealingState::hopeless(const ChainInfo& chain, const ChainMember& m) {
   if (isServing(m)) return false;
   auto& s = store(m.node);
   auto apart = s.summary.apart.find(chain.tail().orDefault(NodeId()));
-  return s.summary.lost || s.full() || (apart != s.summary.apart.end() && apart->second);
+  bool refuses = s.summary.alive && budget_.isBelowFloor(m.node) && missingAt(chain, m.node) != 0 &&
+                 claimOf(chain, m.node) != SpaceClaim::URGENT;
+  return s.summary.lost || s.full() || refuses || (apart != s.summary.apart.end() && apart->second);
 }
 
 bool HealingState::stays(const ChainInfo& chain, const ChainMember& m) {
@@ -78,6 +83,7 @@ void HealingState::enter(const ChainInfo& chain, const ChainMember& m) {
   s.count(bytesOf(chain));
   if (!comes(chain, m) || atSource(chain) != Obstacle::NONE) return;
   s.comingBytes += missingAt(chain, m.node);
+  budget_.taken(m.node, missingAt(chain, m.node));
   s.coming[lacksReplicas(chain)] += s.summary.apart.count(KJ_ASSERT_NONNULL(chain.tail())) == 0;
 }
 

@@ -4,7 +4,7 @@
 // Thread: the loop's. Owner: the plan. The view and the summaries outlive it.
 
 #include "nameserver/cluster/balance.h"
-#include "nameserver/cluster/healing.h"
+#include "nameserver/cluster/space_budget.h"
 #include "nameserver/cluster/spread.h"
 
 namespace dfs {
@@ -72,6 +72,10 @@ class HealingState {
   KJ_DISALLOW_COPY(HealingState);
 
   const Spread& spread() const { return spread_; }
+  SpaceBudget& budget() { return budget_; }
+  SpaceClaim claimOf(const ChainInfo& chain, NodeId target) const {
+    return claimOfResync(view_, chain, target);
+  }
   bool isCounted() const { return isCounted_; }  // every live store has told what it holds
   ChainStore& store(NodeId node) { return *byNumber_.at(node.value); }
   std::array<StoreGroup, 3>& groups() { return groups_; }
@@ -98,7 +102,9 @@ class HealingState {
  private:
   bool badAt(const ChainInfo& chain, NodeId node);
 
+  const View& view_;
   const Spread spread_;
+  SpaceBudget budget_;
   std::map<NodeId, ChainStore> stores_;
   std::unordered_map<uint64_t, ChainStore*> byNumber_;
   std::array<StoreGroup, 3> groups_{

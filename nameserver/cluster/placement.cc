@@ -23,10 +23,12 @@ bool takesWrites(const ChainMember& m) {
 
 struct ChainRoom {
   uint64_t bytes = UINT64_MAX;  // the least of the members that have to take them
-  bool isTight = false;
+  bool isTight = false, hasTightSsd = false,
+       hasTightStranger = false;  // that is of the other class
 };
 
-std::optional<ChainRoom> roomOf(const StoreRegistry& registry, const ChainInfo& chain) {
+std::optional<ChainRoom> roomOf(const View& view, const StoreRegistry& registry,
+                                const ChainInfo& chain) {
   // None: it does not serve, or a member has not reported yet.
   if (chain.servingCount() == 0) return std::nullopt;
   ChainRoom room;
@@ -35,7 +37,10 @@ std::optional<ChainRoom> roomOf(const StoreRegistry& registry, const ChainInfo& 
     auto store = registry.find(m.node);
     if (store == nullptr || store->registration == 0) return std::nullopt;
     room.bytes = std::min(room.bytes, store->space.usable());
-    room.isTight = room.isTight || store->space.usable() < store->space.total / kSpillShare;
+    if (store->space.usable() >= store->space.total / kBackgroundShare) continue;
+    room.isTight = true;
+    room.hasTightSsd = room.hasTightSsd || view.nodes.at(m.node).isIn(StorageClass::SSD);
+    room.hasTightStranger = room.hasTightStranger || isOfOtherClass(view, chain, m.node);
   }
   return room;
 }
@@ -113,13 +118,17 @@ Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, con
   auto ofFirstClass = storesOfClass(view, first);
   bool serving = false;
   std::vector<Candidate> from;
-  std::tuple<bool, bool, bool> best{true, true, true};
+  std::tuple best(true, true, true, true);
   for (auto* chain : chainsFor(view, pools, policy)) {
-    auto room = roomOf(registry, *chain);
+    auto room = roomOf(view, registry, *chain);
     if (!room) continue;
     serving = true;
     if (room->bytes < kBlockBytes) continue;
-    std::tuple rank(chain->servingCount() != chain->members.size(), ids.size() > 1 && room->isTight,
+    bool isGuest =
+        ids.size() > 1 || (chain->pool.storageClass == StorageClass::HDD && room->hasTightStranger);
+    if (view.reservesSsds && room->hasTightSsd && isGuest) continue;
+    std::tuple rank(room->hasTightStranger, chain->servingCount() != chain->members.size(),
+                    ids.size() > 1 && room->isTight,
                     chain->pool.storageClass != first || membersOutside(*chain, ofFirstClass) != 0);
     if (rank > best) continue;
     if (rank < std::exchange(best, rank)) from.clear();
@@ -157,7 +166,7 @@ bool blocksWrites(const View& view, const StoreRegistry& registry, const Pools& 
   return std::ranges::any_of(pools.inUse(), [&](PoolId id) {
     bool blocked = false;
     for (auto* chain : chainsFor(view, pools, {id.storageClass, id.replicas})) {
-      auto room = roomOf(registry, *chain);
+      auto room = roomOf(view, registry, *chain);
       if (room && room->bytes >= kBlockBytes) return false;
       blocked = blocked || (room && std::ranges::any_of(chain->members, isCause));
     }

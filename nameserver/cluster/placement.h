@@ -3,14 +3,12 @@
 //
 // Thread: the loop's. Pure but for the random numbers that are handed in.
 
+#include "common/cluster/space_rule.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/cluster/pool.h"
 #include "nameserver/cluster/store_registry.h"
 
 namespace dfs {
-
-inline constexpr uint64_t kSpillShare = 8;
-// Class auto avoids stores with less than this part free, so it never makes history expire on one class while the other has room (P4).
 
 struct BlocksWanted {
   StoragePolicy policy;
@@ -23,6 +21,8 @@ Outcome<Places> placeBlocks(const View& view, const StoreRegistry& registry, con
 // Among the chains that the policy accepts: those with all their replicas before those that lack
 // some, then those of the class for that size (J3). By weighted choice so that their stores fill
 // up together, as far as they can (capacity.h). At most kRowsPerAnswerMax chains.
+// Stores that are short of space are avoided where another class would do, and the last room of SSDs
+// is left to the policies that name them (H14).
 // NO_SPACE: those that serve are full. AGAIN: none serves.
 
 bool blocksWrites(const View& view, const StoreRegistry& registry, const Pools& pools,

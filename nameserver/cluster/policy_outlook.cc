@@ -2,6 +2,7 @@
 
 #include "nameserver/cluster/capacity.h"
 #include "nameserver/cluster/chain_maker.h"
+#include "nameserver/cluster/spread.h"
 
 #include <algorithm>
 
@@ -47,14 +48,17 @@ PolicyOutlook outlookOf(const View& view, const StoreRegistry& registry, const P
   auto replicas = pools.replicas(policy.replicas);
   auto& domains = pools.domains(policy.storageClass);
   auto tolerated = [replicas](size_t count) {
-    return static_cast<uint8_t>(std::clamp<size_t>(count, 1, replicas) - 1);
+    std::vector<uint8_t> apart(std::min<size_t>(count, replicas), 1);
+    return static_cast<uint8_t>(std::max(0, failuresSurvived(apart, 1)));
   };
   return {replicas,
           space.bytes,
           space.bytesFree,
           tolerated(domains.stores),
           tolerated(domains.hosts),
-          obstacleTo(view, registry, pools, policy)};
+          obstacleTo(view, registry, pools, policy),
+          tolerated(domains.zones),
+          Spread(view).hasZones()};
 }
 
 }  // namespace dfs

@@ -38,6 +38,7 @@ void Moves::see(const Healing& healing, uint64_t nowMs) {
   lacking.see(healing.lacking, nowMs);
   evening.see(healing.evening, nowMs);
   rebuilding.see(healing.rebuilding, nowMs);
+  if (healing.takesHistory) tookHistoryMs = nowMs;
 }
 
 const char* unitsOf(const Work& work) {
@@ -46,6 +47,7 @@ const char* unitsOf(const Work& work) {
 }
 
 ObstacleWords wordsOf(Obstacle obstacle) {
+  constexpr const char* kKeptFree = "the other stores keep their free space for history and writes";
   switch (obstacle) {
     case Obstacle::NO_STORE:
       return {"no other store can take a replica", "add a store"};
@@ -57,6 +59,12 @@ ObstacleWords wordsOf(Obstacle obstacle) {
               "check the network between the stores"};
     case Obstacle::NO_ROOM:
       return {"the other stores have no free space", "remove files, or add a store"};
+    case Obstacle::NO_SPARE_ROOM:
+      return {kKeptFree, "add a store, or remove files"};
+    case Obstacle::NO_SPARE_SSD:
+      return {kKeptFree, "add an ssd store, or remove files"};
+    case Obstacle::NO_SPARE_HDD:
+      return {kKeptFree, "add an hdd store, or remove files"};
     case Obstacle::NOT_SERVED:
       return {"no store that has the data is in service", "start the stores that are down"};
     case Obstacle::BAD_BLOCKS:

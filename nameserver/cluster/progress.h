@@ -30,6 +30,7 @@ struct Moves {
   // As in Healing.
   std::map<NodeId, MoveProgress> ofStore;
   MoveProgress lacking, evening, rebuilding;
+  std::optional<uint64_t> tookHistoryMs;  // when a plan last did
 
   void see(const Healing& healing, uint64_t nowMs);
 };

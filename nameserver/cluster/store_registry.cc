@@ -106,6 +106,7 @@ StoreSummaries StoreRegistry::summaries(const View& view) const {
     if (store == nullptr) continue;
     summary.counted = !store->counting;
     summary.room = store->space.usable();
+    summary.space = store->space;
     summary.held = store->held;
     summary.fragments = store->fragments;
     summary.fragmentBytes = store->fragmentBytes;

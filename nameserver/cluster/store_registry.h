@@ -25,21 +25,6 @@ namespace dfs {
 inline constexpr uint64_t kInDoubtMs = 1'000;
 // Without a heartbeat for this long, a store is UNKNOWN.
 
-struct StoreSpace {
-  uint64_t total = 0;
-  uint64_t free = 0;
-  uint64_t reserve = 0;
-  uint32_t sharers = 1;  // these two as in schema::Space
-  uint64_t disk = 0;
-
-  uint64_t usable() const { return free > reserve ? free - reserve : 0; }
-  bool full() const { return usable() < kBlockBytes; }  // gets no new blocks
-  bool operator==(const StoreSpace&) const = default;
-};
-inline StoreSpace fromWire(schema::Space::Reader r) {
-  return {r.getTotal(), r.getFree(), r.getReserve(), kj::max(1u, r.getSharers()), r.getDisk()};
-}
-
 struct FaultyLink {
   LinkFault fault;
   uint64_t sinceMs;

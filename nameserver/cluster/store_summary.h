@@ -4,6 +4,7 @@
 
 #include "common/cluster/view.h"
 #include "nameserver/cluster/held_bytes.h"
+#include "nameserver/cluster/store_space.h"
 #include "nameserver/cluster/suspicion.h"
 
 #include <memory>
@@ -26,6 +27,7 @@ struct StoreSummary {
   std::shared_ptr<const StripeReports> stripes = {};    // of the chains that it heads, or null
   int64_t fragmentBytesComing = 0;  // less those that leave; set from a plan of the stripes
   bool isUnverified = false;        // it may have bad copies in any chain (H13)
+  StoreSpace space = {};            // all zeros: not known
 
   uint64_t heldOf(ChainId chain) const { return held.of(chain); }
   bool hasSoundCopyOf(ChainId chain) const {

@@ -88,6 +88,7 @@ void ViewChanges::write(const View& view, uint64_t base, Audience audience, sche
     if (change->roster) delta.roster = view.roster;
   }
   delta.format = view.format;
+  delta.reservesSsds = view.reservesSsds;
   writeFor(audience, store, delta, b);
   std::ranges::sort(chains);
   auto list = b.initChains(std::unique(chains.begin(), chains.end()) - chains.begin());

@@ -129,6 +129,23 @@ StoragePolicy strongestOf(Store& store, const std::vector<StoragePolicy>& polici
   });
 }
 
+int64_t coldDueSec(const Inode& file, ColdRule rule) {
+  // Without an age, no clock matters.
+  auto age = static_cast<int64_t>(rule.afterSec);
+  return age == 0 ? INT64_MIN : std::min(file.ctime.sec, INT64_MAX - age) + age;
+}
+
+uint32_t coldAboveBytes(Store& store, InodeId file, int64_t nowSec, PolicyCache* cache) {
+  if (!hasColdRules(store)) return kNeverCold;
+  auto inode = store.inode(file).orDefault({});
+  if (inode.nlink == 0 || inode.nlink > kNamesFollowedMax) return kNeverCold;
+  for (auto at = nextDirectoryOf(store, file, {}); at; at = nextDirectoryOf(store, file, at)) {
+    auto rule = ownColdRule(store, nearestPolicy(store, at, cache).directory);
+    if (!rule || nowSec < coldDueSec(inode, rule)) return kNeverCold;
+  }
+  return coldThreshold(inode);
+}
+
 bool mayHoldBlocks(Store& store, InodeId ino) {
   auto inode = store.inode(ino).orDefault({});
   if (!inode.directory()) return inode.allocated != 0;

@@ -58,6 +58,13 @@ ColdRule ownColdRule(Store& store, InodeId directory);  // also of 0, which has 
 ColdRule coldRuleIn(Store& store, InodeId directory);   // that of the nearest policy
 void setOwnColdRule(Store& store, InodeId directory, ColdRule rule);
 
+inline uint32_t coldThreshold(const Inode& file) {  // blocks up to this length keep their replicas
+  return std::min(kSmallFileBytes, file.blockBytes / 16);
+}
+int64_t coldDueSec(const Inode& file, ColdRule rule);  // from then on it is old enough
+uint32_t coldAboveBytes(Store& store, InodeId file, int64_t nowSec, PolicyCache* cache = nullptr);
+// For a PlacementRule: its threshold, if it is due under each of its names, and else kNeverCold.
+
 bool mayHoldBlocks(Store& store, InodeId ino);  // a file, or a directory with all below it
 
 struct OrphanPolicy {

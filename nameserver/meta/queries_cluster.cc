@@ -2,6 +2,7 @@
 
 #include "common/cluster/versions.h"
 #include "nameserver/meta/access.h"
+#include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/store.h"
 
@@ -72,6 +73,8 @@ View Queries::viewWith(const std::set<ChainId>& chains) {
     view.sessions.insert(SessionId(keyNumber(cursor->key(), 0)));
   }
   view.roster = access().roster();
+  view.reservesSsds = std::ranges::count(meta::policiesInUse(store), StorageClass::SSD,
+                                         &StoragePolicy::storageClass) != 0;
   return view;
 }
 

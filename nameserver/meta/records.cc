@@ -13,6 +13,7 @@ namespace {
 constexpr uint8_t kNodeWithRole = 2;
 constexpr uint8_t kNodeWithMachine = 3;
 constexpr uint8_t kNodeWithClass = 4;
+constexpr uint8_t kNodeDrainedByForce = 5;
 constexpr uint8_t kChainWithPool = 2;
 constexpr uint8_t kChainWithStripes = 3;
 constexpr uint8_t kChainWithLatecomers = 4;
@@ -351,6 +352,7 @@ RecordBytes encodeNode(const NodeInfo& node) {
   bool hasClass = node.storageClass != StorageClass::ANY;
   bool plain = node.zone.empty() && node.role == NodeRole() && !node.machine && !hasClass;
   auto version = hasClass ? kNodeWithClass : node.machine ? kNodeWithMachine : kNodeWithRole;
+  if (node.role.isForced) version = kNodeDrainedByForce;
   Writer w(plain ? kVersion : version);
   w.u64(node.uuid.high).u64(node.uuid.low).u64(node.incarnation).u64(node.since);
   w.u8(node.online ? 1 : 0).text(node.host).text(node.name).text(node.http);
@@ -364,12 +366,12 @@ RecordBytes encodeNode(const NodeInfo& node) {
       .u64(role.bytes);
   w.u64(static_cast<uint64_t>(role.maintainedUntilSec));
   if (version >= kNodeWithMachine) w.u64(node.machine.high).u64(node.machine.low);
-  if (hasClass) w.u8(static_cast<uint8_t>(node.storageClass));
+  if (version >= kNodeWithClass) w.u8(static_cast<uint8_t>(node.storageClass));
   return w.done();
 }
 
 NodeInfo decodeNode(NodeId id, Bytes value) {
-  Reader r(value, kNodeWithClass);
+  Reader r(value, kNodeDrainedByForce);
   NodeInfo node;
   node.id = id;
   node.uuid.high = r.u64();
@@ -389,6 +391,7 @@ NodeInfo decodeNode(NodeId id, Bytes value) {
   }
   if (value[0] >= kNodeWithMachine) node.machine = {r.u64(), r.u64()};
   if (value[0] >= kNodeWithClass) node.storageClass = static_cast<StorageClass>(r.u8());
+  node.role.isForced = value[0] == kNodeDrainedByForce;
   r.end();
   return node;
 }

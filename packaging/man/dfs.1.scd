@@ -343,9 +343,10 @@ Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount
 *dfs node ls* [_STORE_] [*--json*]
 	Show each store's class, usage and activity: the data left to move, the estimated time, and the reason if nothing is moving.
 
-*dfs node drain* _STORE_ [*--cancel*]
+*dfs node drain* _STORE_ [*--cancel* | *--force*]
 	Move its data to other stores while it stays online. The drain continues across restarts. With *--cancel* the store stays, and
-	receives its share of the data again.
+	receives its share of the data again. A drain waits rather than leave other stores less than an eighth free. With *--force* it fills
+	them, even if history expires early. The plan says where the data goes, whether it fits, and how much history it costs.
 
 *dfs node remove* _STORE_ [*--force*]
 	Permanently remove it from the cluster; its disk is refused from then on. Replicas that it still held are rebuilt. Refused (exit
@@ -936,13 +937,13 @@ A storage policy sets the replica count and the class of disks for a directory t
 
 *--json*
 	Print JSON, and never ask. *set*, *rm*, *show*, *ls*: path, replicas (0: the cluster's count), class, obstacle. All but *ls*:
-	effectiveReplicas, bytes, bytesFree, diskFailures, hostFailures. *set*, *rm*: unconvertedBytesMax. *show*, *ls*: misplacedBytes,
+	effectiveReplicas, bytes, bytesFree, diskFailures, hostFailures, and with zones zoneFailures. *set*, *rm*: unconvertedBytesMax. *show*, *ls*: misplacedBytes,
 	underReplicatedBytes, scanned (false: these may be too low). *show*: default, own, source.
 	*apply*, *wait*: path, and of the misplaced data files, bytes and underReplicatedBytes. *apply*: convertedFiles, convertedBytes,
 	skipped, skippedPaths (the first 1,000). *wait*: met, incompleteChains, awaitsStripes, applyRunning, coldBytes, dueBytes.
 
 	For cold data, *set*, *rm*, *show*, *ls*: cold, afterSec. All but *ls*, unless it is off: coldSpaceBytes, coldSpaceBytesFree,
-	coldDiskFailures, coldHostFailures, nameServerFailures, canHeal, coldObstacle. *show*, *ls*: coldBytes, savedBytes, waitingBytes,
+	coldDiskFailures, coldHostFailures, coldZoneFailures, nameServerFailures, canHeal, coldObstacle. *show*, *ls*: coldBytes, savedBytes, waitingBytes,
 	returningBytes, recentBytes, openBytes, skippedBytes, heldUpBy, countedAgoMs (later changes may be missing).
 
 # DFS SNAPSHOT
@@ -951,7 +952,8 @@ A snapshot is an atomic, read-only copy of a directory tree, at _DIR_/.snap/_NAM
 deleted. The directory's owner can take one; where a quota or an enforced retention rule applies to any part of the tree, only an administrator can.
 
 *dfs snapshot create* _DIR_ _NAME_
-	Takes a snapshot. _NAME_ is a file name that is not a valid _TIME_.
+	Takes a snapshot. _NAME_ is a file name that is not a valid _TIME_. A warning names the files whose latest writes it lacks, because
+	their stores are down: up to 32, and other users' files only for an administrator. In JSON: suspendedFiles, suspendedPaths.
 
 *dfs snapshot ls* [_DIR_...]
 	Lists the snapshots at and below the directory, and the enclosing ones that contain it, oldest first. SIZE is that of the tree.

@@ -223,7 +223,7 @@ Task<Outcome<KnownDigests>> BlockIndex::rangeDigests(BlockId first, uint8_t bits
   collect();
   auto parts = co_await digests_.partsOf(first, level);
   collect();
-  for (auto part : unsure) parts[part] = checksum(bytesOf(recordKey(part)), salt);
+  for (auto part : unsure) parts[part] = unsureDigestOf(part, salt);
   co_return KnownDigests(kj::mv(parts));
 }
 

@@ -25,6 +25,7 @@
 #include "common/base/limits.h"
 #include "common/base/unit_set.h"
 #include "common/cluster/moment.h"
+#include "common/cluster/space_rule.h"
 
 #include <kj/array.h>
 #include <kj/async.h>
@@ -253,6 +254,11 @@ class BlockStore {
   virtual SpaceInfo space() = 0;
   virtual uint64_t reserveBytes() = 0;  // below this much free, reserve() and apply() of what needs
                                         // room say NO_SPACE
+  bool keepsFloorWith(uint64_t bytes) {  // of background work (H14)
+    auto now = space();
+    return keepsStoreFloor(now.freeBytes - std::min(now.freeBytes, reserveBytes()), now.totalBytes,
+                           bytes);
+  }
   virtual uint64_t blockCount() = 0;
   virtual kj::Maybe<ChainBytes> held() = 0;
   // Bytes of each chain's allocated units; shared ones count once. Null while the index of an older release is being counted.

@@ -18,6 +18,10 @@ uint64_t decodeDigest(Bytes bytes) {
 
 }  // namespace
 
+uint64_t unsureDigestOf(BlockId range, uint64_t since) {
+  return checksum(bytesOf(recordKey(range)), since);
+}
+
 void DigestTable::toggle(BlockId block, const BlockRecord& record) {
   if (!record.sums) return;
   auto contents = isCold(block, record) ? Manifest::idOf(record.label) : record.sums->digest;

@@ -27,6 +27,9 @@ class DigestTable {
   RangeDigests pending_;  // by the smallest ranges
 };
 
+uint64_t unsureDigestOf(BlockId range,
+                        uint64_t since);  // in place of its own, while it has an uncertain block
+
 inline BlockId rangeOf(BlockId block, uint8_t bits) {
   return BlockId(block.value >> bits << bits);
 }

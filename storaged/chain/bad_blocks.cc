@@ -137,6 +137,13 @@ void BadBlocks::repaired(BlockId block) {
   forget(block);
 }
 
+void BadBlocks::relabeled(BlockId block, BlockVersion from) {
+  auto known = bad_.find(block);
+  if (known == bad_.end() || known->second.at != from) return;
+  known->second.at = store_.find(block).orDefault(StoredBlock()).at;
+  ++changes_;
+}
+
 void BadBlocks::found(BlockId block) {
   KJ_IF_MAYBE(stored, store_.find(block)) {
     auto known = bad_.find(block);

@@ -64,6 +64,7 @@ class BadBlocks final {
 
   void found(BlockId block);
   // It did not match. Whoever calls may hold its lock.
+  void relabeled(BlockId block, BlockVersion from);  // it has a new version, with the same bytes
   kj::Promise<void> nextFound() {
     return found_.next();
   }  // one that was not known, or a need for a scrub

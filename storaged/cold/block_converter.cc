@@ -1,7 +1,7 @@
 #include "storaged/cold/block_converter.h"
 
 #include "common/base/shared_bytes.h"
-#include "common/cluster/conversion_floor.h"
+#include "common/cluster/space_rule.h"
 #include "storaged/coding/block_coder.h"
 
 namespace dfs {
@@ -44,18 +44,13 @@ Task<Errno> BlockConverter::encode(BlockId block, BlockVersion expected, Erasure
   auto seen = co_await parts_.updater.look(block);
   if (!seen.ok()) co_return seen.err();
   bool suits = co_await isSuitable(block);
-  if (seen->stored.at != expected || seen->manifest || !suits) co_return Errno::STALE;
+  auto from = seen->manifest.value_or(Manifest()).code;
+  if (seen->stored.at != expected || from == code || !suits) co_return Errno::STALE;
   auto targets = targetsOf({block.chain(), code});  // of another epoch, the sync fails
   if (targets.empty()) co_return Errno::AGAIN;
-  auto data = co_await readReplica(*seen);
-  auto filled = parts_.store.filled(block);
-  if (!data.ok() || !filled.ok()) co_return Errno::STALE;
-  Manifest manifest{block,
-                    code,
-                    following(expected),
-                    seen->stored.length,
-                    fromBitmap(*filled),
-                    parts_.store.allocated(block)};
+  Manifest manifest{block, code, following(expected), seen->stored.length};
+  auto data = co_await readContents(*seen, manifest);
+  if (!data.ok()) co_return data.err();
   // No lock was held, but only an update could have changed what was read.
   if (parts_.store.find(block).orDefault(StoredBlock()).at != expected) co_return Errno::STALE;
   // No power cut may put the block more than one version behind its fragments.
@@ -65,6 +60,7 @@ Task<Errno> BlockConverter::encode(BlockId block, BlockVersion expected, Erasure
   if (err == Errno::OK) {
     ++encoded_;
     monitor_.stateOf({block.chain(), code}).noteColdBlocks(1);
+    if (from) monitor_.stateOf({block.chain(), from}).noteColdBlocks(-1);
   }
   if (err == Errno::EXIST) obstructed_[block] = expected.epoch;
   lock = nullptr;
@@ -85,30 +81,65 @@ Task<Outcome<kj::Array<kj::byte>>> BlockConverter::readReplica(const Seen& seen)
   co_return kj::mv(data);
 }
 
+Task<Outcome<kj::Array<kj::byte>>> BlockConverter::readContents(const Seen& seen, Manifest& next) {
+  if (seen.manifest) {
+    auto bytes = co_await parts_.reader.readUpTo(*seen.manifest, next.length);
+    if (!bytes.ok()) co_return bytes.err();
+    if (bytes->lost.any()) {
+      monitor_.suspect(seen.block);
+      co_return Errno::NO_BLOCK;
+    }
+    next.filled = seen.manifest->filled;
+    next.allocated = seen.manifest->allocated;
+    co_return kj::mv(bytes->data);
+  }
+  auto data = co_await readReplica(seen);
+  auto filled = parts_.store.filled(seen.block);
+  if (!data.ok() || !filled.ok()) co_return Errno::STALE;
+  next.filled = fromBitmap(*filled);
+  next.allocated = parts_.store.allocated(seen.block);
+  co_return kj::mv(data);
+}
+
 Task<Errno> BlockConverter::distribute(const Seen& seen, Manifest manifest, Bytes data,
                                        std::vector<NodeId> targets) {
   auto fragments = encodeBlock(manifest, data);
-  kj::Vector<kj::Promise<Errno>> calls;
-  for (uint8_t position = 0; position < manifest.code.width(); ++position) {
-    calls.add(parts_.client.put({targets[position], seen.epoch}, {manifest, position},
-                                fragments[position]));
+  const auto& view = parts_.keeper.view();
+  ConversionEffect effect(view, *view.chain(seen.block.chain()),
+                          seen.manifest.value_or(Manifest()).code, manifest.code, manifest.length);
+  auto wereFull = full_;
+  // A store that is still full must not make the others write and delete their fragments.
+  for (bool isDoubtful : {true, false}) {
+    kj::Vector<kj::Promise<Errno>> calls;
+    for (uint8_t position = 0; position < manifest.code.width(); ++position) {
+      auto node = targets[position];
+      if (wereFull.contains(node) != isDoubtful) continue;
+      auto room = effect.growsClassOf(node) ? FragmentRoom::ABOVE_FLOOR : FragmentRoom::BORROWED;
+      auto put =
+          parts_.client.put({node, seen.epoch}, {manifest, position}, fragments[position], room);
+      calls.add(put.then([this, node](Errno err) {
+        if (err == Errno::NO_SPACE) full_.insert(node);
+        if (err == Errno::OK) full_.erase(node);
+        return err;
+      }));
+    }
+    auto err = co_await firstFailure(kj::mv(calls));
+    if (err != Errno::OK) co_return err;
   }
-  auto err = co_await firstFailure(kj::mv(calls));
-  if (err != Errno::OK) co_return err;
   co_return co_await parts_.updater.makeCold(seen, kj::mv(manifest));
 }
 
 // --- to replicas ---
 
 Task<Errno> BlockConverter::restore(BlockId block, BlockVersion expected, uint32_t lengthMax,
-                                    Losses losses) {
+                                    Losses losses, SpaceClaim claim) {
   auto lock = co_await parts_.fragmentLocks.exclusive(block);
   auto turn = co_await restoring_.reserve(1);
   auto seen = co_await parts_.updater.look(block);
   if (!seen.ok()) co_return seen.err();
   if (seen->stored.at != expected || !seen->manifest) co_return Errno::STALE;
   auto length = std::min(lengthMax, seen->stored.length);
-  auto err = co_await parts_.updater.checkRoom(*seen, length);
+  auto err = co_await parts_.updater.checkRoom(*seen, length, claim);
   if (err != Errno::OK) co_return err;
   auto bytes = co_await parts_.reader.readUpTo(*seen->manifest, length);
   if (!bytes.ok()) co_return bytes.err();
@@ -135,8 +166,17 @@ Task<Errno> BlockConverter::trim(BlockId block, BlockVersion expected, uint32_t 
 }
 
 Task<Errno> BlockConverter::unseal(const Seen& seen) {
+  // An earlier code's fragments may still be there, with seals.
+  if (parts_.keeper.epochOf(seen.block.chain()) != seen.epoch) co_return Errno::WRONG_EPOCH;
+  kj::Vector<kj::Promise<Errno>> calls;
+  for (const auto& stripe : parts_.keeper.view().chain(seen.block.chain())->stripes)
+    calls.add(unsealIn(seen, stripe.code));
+  co_return co_await firstFailure(kj::mv(calls));
+}
+
+Task<Errno> BlockConverter::unsealIn(const Seen& seen, ErasureCode code) {
   // Until fewer than k positions may have a seal that counts (Z9).
-  StripeId id{seen.block.chain(), seen.manifest->code};
+  StripeId id{seen.block.chain(), code};
   if (parts_.keeper.epochOf(id.chain) != seen.epoch) co_return Errno::WRONG_EPOCH;
   if (parts_.keeper.stripe(id) == nullptr) co_return Errno::OK;
   auto& state = monitor_.stateOf(id);
@@ -154,7 +194,7 @@ Task<Errno> BlockConverter::unseal(const Seen& seen) {
       --awaited;
       news.wake();
     };
-    auto ref = FragmentRef::of(*seen.manifest, member.position);
+    auto ref = FragmentRef{seen.block, code, member.position, Manifest::idOf(seen.stored.label)};
     auto asked = parts_.client.seal({member.node, seen.epoch}, ref, false);
     running.add(asked.then(kj::mv(note)).eagerlyEvaluate(nullptr));
   }

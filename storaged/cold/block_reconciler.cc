@@ -127,13 +127,17 @@ Task<Errno> BlockReconciler::recoverManifest() {
 
 Task<Errno> BlockReconciler::dropSuperseded() {
   if (!chain_.latecomers.empty()) co_return Errno::OK;  // they may have the manifests (C17)
-  // A block that is cold again has been synced on all members since it had an earlier manifest.
-  if (chain_.servingCount() != chain_.members.size() && !seen_.manifest) co_return Errno::OK;
+  // A block that has this code again has been synced on all members since it had an earlier manifest.
+  if (chain_.servingCount() != chain_.members.size() && !manifestId()) co_return Errno::OK;
   std::vector<Holding*> superseded;
   for (auto& one : holdings_) {
     if (isSuperseded(one)) superseded.push_back(&one);
   }
   if (superseded.empty()) co_return Errno::OK;
+  if (seen_.manifest && !manifestId()) {
+    bool isReplaced = co_await isSealedInOtherCode();
+    if (!isReplaced) co_return Errno::AGAIN;
+  }
   auto isPassed = [this](const Holding* one) { return older(one->fragment->tag, seen_.stored.at); };
   auto err = Errno::OK;
   while (err == Errno::OK && !std::ranges::all_of(superseded, isPassed)) {
@@ -146,6 +150,16 @@ Task<Errno> BlockReconciler::dropSuperseded() {
   kj::Vector<kj::Promise<Errno>> calls;
   for (auto* one : superseded) calls.add(remove(*one));
   co_return co_await firstFailure(kj::mv(calls));
+}
+
+Task<bool> BlockReconciler::isSealedInOtherCode() {
+  // Until then only this code's fragments could bring a lost manifest back (Z9).
+  auto manifest = seen_.manifest.value();
+  const auto* stripe = chain_.stripe(manifest.code);
+  if (stripe == nullptr) co_return false;
+  IdRange range{BlockId(block_.value - 1), block_};
+  auto listing = co_await listStripe(parts_.client, *stripe, seen_.epoch, range, setbacks_);
+  co_return assess(manifest.code, listing.of(block_), manifest.id(), seen_.epoch).incomplete.none();
 }
 
 Task<Errno> BlockReconciler::unsealLeftovers() {
@@ -238,7 +252,13 @@ Task<Errno> BlockReconciler::copy(Holding& from, Holding& to, bool sealed) {
 
 Task<Errno> BlockReconciler::put(Holding& to, Manifest manifest, Bytes data, bool sealed) {
   FragmentLabel label{manifest, to.member.position, sealed ? seen_.epoch : 0};
-  auto err = co_await parts_.client.put(address(to), label, data);
+  bool isRebuild = std::ranges::none_of(holdings_, [&](const Holding& other) {
+    return other.member.position == label.position && other.hasGood(manifest.id());
+  });
+  auto claim =
+      claimOfFragment(parts_.keeper.view(), chain_, *chain_.stripe(code_), to.member, isRebuild);
+  auto room = claim == SpaceClaim::URGENT ? FragmentRoom::ANY : FragmentRoom::ABOVE_FLOOR;
+  auto err = co_await parts_.client.put(address(to), label, data, room);
   to.isFull = err == Errno::NO_SPACE;
   if (to.isFull) setbacks_.full.insert(to.member.node);
   if (err == Errno::AGAIN) setbacks_.silent.insert(to.member.node);

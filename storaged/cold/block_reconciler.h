@@ -32,6 +32,7 @@ class BlockReconciler {
   Task<Errno> removeAll();
   Task<Errno> recoverManifest();
   Task<Errno> dropSuperseded();
+  Task<bool> isSealedInOtherCode();
   Task<Errno> unsealLeftovers();
   Task<Errno> fillTargets();
   Task<Errno> rebuild();

@@ -51,18 +51,21 @@ Task<Errno> ChainUpdater::makeCold(Seen from, Manifest manifest) {
   co_return co_await commit(update);
 }
 
-Task<Errno> ChainUpdater::reserve(const Seen& from, uint32_t length) {
+Task<Errno> ChainUpdater::reserve(const Seen& from, uint32_t length, SpaceClaim claim) {
   // Here the reservation ends at once, since an install asks for its own room.
   if (auto err = check(from); err != Errno::OK) co_return err;
-  BlockUpdate shape{.block = from.block, .allocate = {0, length}};
+  BlockUpdate shape{
+      .block = from.block, .allocate = {0, length}, .background = claim != SpaceClaim::URGENT};
   auto reservation = co_await replication_.reservations.reserve(from.epoch, shape);
   co_return reservation.ok() ? check(from) : reservation.err();
 }
 
-Task<Errno> ChainUpdater::checkRoom(Seen from, uint32_t length) {
-  if (replication_.reservations.hasHeadroom(from.block.chain(), from.epoch)) co_return Errno::OK;
+Task<Errno> ChainUpdater::checkRoom(Seen from, uint32_t length, SpaceClaim claim) {
+  if (claim == SpaceClaim::URGENT &&
+      replication_.reservations.hasHeadroom(from.block.chain(), from.epoch))
+    co_return Errno::OK;
   auto lock = co_await parts_.locks.exclusive(from.block);
-  co_return co_await reserve(from, length);
+  co_return co_await reserve(from, length, claim);
 }
 
 Task<Errno> ChainUpdater::makeReplicas(Seen from, BlockBytes bytes) {
@@ -72,7 +75,7 @@ Task<Errno> ChainUpdater::makeReplicas(Seen from, BlockBytes bytes) {
                    .request = from.stored.request};
   BlockLayout layout{{}, from.manifest->allocated & unitsTouchedBy({0, next.length})};
   auto lock = co_await parts_.locks.exclusive(block);
-  auto err = co_await reserve(from, next.length);
+  auto err = co_await reserve(from, next.length, SpaceClaim::URGENT);
   if (err != Errno::OK) co_return err;
   WritePipeline::Update update(replication_.pipeline, block, next);
   err = co_await installWhole(parts_.store, block, next, bytes.data, bytes.lost, layout);

@@ -26,14 +26,14 @@ class ChainUpdater {
 
   Task<Errno> makeCold(Seen from,
                        Manifest manifest);  // BUSY: it shares units, and has the same bytes
-  Task<Errno> checkRoom(Seen from, uint32_t length);      // for replicas. NO_SPACE
+  Task<Errno> checkRoom(Seen from, uint32_t length, SpaceClaim claim);  // for replicas. NO_SPACE
   Task<Errno> makeReplicas(Seen from, BlockBytes bytes);  // NO_SPACE
   Task<Errno> raiseVersion(Seen from);
   Task<Errno> sync(const Seen& seen);  // on all serving members. AGAIN
 
  private:
   Errno check(const Seen& seen);
-  Task<Errno> reserve(const Seen& from, uint32_t length);  // under the lock
+  Task<Errno> reserve(const Seen& from, uint32_t length, SpaceClaim claim);  // under the lock
   Task<Errno> commit(WritePipeline::Update& update);
 
   const ReplicaParts parts_;

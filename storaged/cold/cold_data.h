@@ -5,12 +5,14 @@
 
 #include "storaged/cold/call_order.h"
 #include "storaged/cold/conversion_queue.h"
+#include "storaged/cold/fragment_memo.h"
 
 namespace dfs {
 
 struct ColdData {
   ColdData(const ReplicaParts& chain, Replication& replication, RepairPace& pace, AskFates askFates)
       : fragments(chain.env.clock, chain.store, chain.locks, chain.bad),
+        memo(chain.env, chain.store, fragments),
         order(chain.keeper),
         fragmentLocks(chain.store),
         client(chain.env, chain.keeper, fragments),
@@ -23,6 +25,7 @@ struct ColdData {
         queue(parts, converter) {}
 
   FragmentStore fragments;
+  FragmentMemo memo;
   CallOrder order;
   UpdateLocks fragmentLocks;
   FragmentClient client;

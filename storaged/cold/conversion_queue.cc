@@ -1,14 +1,7 @@
 #include "storaged/cold/conversion_queue.h"
 
-#include "common/cluster/conversion_floor.h"
-
 namespace dfs {
 namespace {
-
-bool hasRoomToSpare(BlockStore& store) {
-  auto space = store.space();
-  return isAboveConversionFloor(space.freeBytes, space.totalBytes);
-}
 
 bool replicasSurviveAsMuch(const ViewKeeper& keeper, StripeId id) {
   // As the stripe does now, although the chain has lost members.
@@ -31,9 +24,6 @@ Task<ConversionQueue::Answer> ConversionQueue::replace(IdRange range, Conversion
     at = queue.empty() ? queued_.erase(at) : std::next(at);
   }
   Answer answer;
-  auto stalled = stalled_[chain].block;
-  if (stalled > range.above && stalled <= range.upTo && !wanted.contains(stalled))
-    stalled_.erase(chain);
   for (const auto& entry : wanted) {
     bool suits = co_await converter_.isSuitable(entry.first);
     if (!suits && entry.second.code) {
@@ -75,6 +65,9 @@ Task<void> ConversionQueue::work() {
     if (isStuck) queued_.erase(lane);
     bool isRace = err == Errno::STALE || err == Errno::BUSY || err == Errno::WRONG_EPOCH;
     failures_[lane] = isRace ? Errno::OK : err;
+    // While its index is cached, so that the next start finds the new fragments checked.
+    if (err == Errno::OK && lane.to && !queued_.contains(lane))
+      converter_.checkSoon({lane.chain, lane.to});
   }
 }
 
@@ -88,25 +81,16 @@ Task<Errno> ConversionQueue::convert(BlockId block, Conversion conversion) {
     const auto* stripe = parts_.keeper.stripe(id);
     co_return stripe == nullptr || stripe->isClosed ? Errno::WRONG_EPOCH : Errno::AGAIN;
   }
-  bool restores = seen->manifest && seen->manifest->code != conversion.code;
-  if (restores && conversion.code) {
-    auto stalled = stalled_[block.chain()];
-    bool isWaiting = false;
-    if (stalled.err != Errno::OK) isWaiting = co_await converter_.isSuitable(stalled.block);
-    if (isWaiting && !manifestOf(parts_.store, stalled.block)) co_return stalled.err;
-  }
-  if (restores) {
-    if (!conversion.code && !hasRoomToSpare(parts_.store)) co_return Errno::NO_SPACE;
-    auto err = co_await converter_.restore(block, conversion.expected, kBlockBytes,
-                                           BlockConverter::Losses::REFUSED);
-    if (err != Errno::OK) co_return err;
-    conversion.expected = following(conversion.expected);
-  }
-  if (!conversion.code) co_return Errno::OK;
-  auto err = co_await converter_.encode(block, conversion.expected, conversion.code);
-  if (restores && (err == Errno::NO_SPACE || err == Errno::AGAIN))
-    stalled_[block.chain()] = {block, err};
-  co_return err;
+  if (conversion.code)
+    co_return co_await converter_.encode(block, conversion.expected, conversion.code);
+  if (!seen->manifest) co_return Errno::OK;
+  const auto& view = parts_.keeper.view();
+  ConversionEffect effect(view, *view.chain(block.chain()), seen->manifest->code, {},
+                          seen->stored.length);
+  auto claim =
+      effect.growsClassOf(parts_.keeper.self()) ? SpaceClaim::BACKGROUND : SpaceClaim::URGENT;
+  co_return co_await converter_.restore(block, conversion.expected, kBlockBytes,
+                                        BlockConverter::Losses::REFUSED, claim);
 }
 
 }  // namespace dfs

@@ -36,12 +36,6 @@ class ConversionQueue {
     ErasureCode from = {}, to = {};
     auto operator<=>(const Lane&) const = default;  // NOLINT(modernize-use-nullptr)
   };
-  struct Stalled {
-    // A block that got only as far as replicas on its way to another code. No other of its chain
-    // follows while it waits, or the replicas would fill the disks.
-    BlockId block;
-    Errno err = Errno::OK;
-  };
   Lane laneOf(BlockId block, const Conversion& conversion);
   Task<void> work();
   Task<Errno> convert(BlockId block, Conversion conversion);
@@ -50,7 +44,6 @@ class ConversionQueue {
   BlockConverter& converter_;
   std::map<Lane, Conversions> queued_;  // none is empty
   std::map<Lane, Errno> failures_;
-  std::map<ChainId, Stalled> stalled_;
   Lane last_;
   bool isWorking_ = false;
   BackgroundTasks tasks_{"the conversion of a block was interrupted"};

@@ -53,7 +53,7 @@ TEST_F(ConversionQueueTest, Z3ABlockGoesToFragmentsToAnotherCodeAndBack) {
   ask(to(kCopies, {1}));
   EXPECT_EQ(codes(1), Codes{"1+1"});
   ask(to(kReplicas, {1}));
-  EXPECT_TRUE(hasReplicas(Encoding(kTag, kCode, nth(1)), {5, 6}));
+  EXPECT_TRUE(hasReplicas(Encoding(kTag, kCode, nth(1)), {5, 5}));
   for (uint32_t node : {3, 4, 5}) EXPECT_TRUE(at(node).cold.fragments.held().empty());
 }
 
@@ -115,24 +115,24 @@ TEST_F(ConversionQueueTest, Z3AChangeOfCodeDoesNotBeginWithoutItsTargets) {
   EXPECT_EQ(codes(1), Codes{"1+1"});
 }
 
-TEST_F(ConversionQueueTest, Z3AStalledChangeOfCodeKeepsTheOtherBlocksCold) {
+TEST_F(ConversionQueueTest, Z3AStalledChangeOfCodeLeavesAllBlocksAsTheyWere) {
   for (uint64_t i : {1, 2}) putCold(Encoding(kTag, kCopies, nth(i)));
   startMonitor();
   refuse(5, Call::PUT, Errno::NO_SPACE);
-  for (int round = 0; round < 2; ++round) {
-    ask(to(kCode, {1, 2}));
-    EXPECT_EQ(codes(2), (Codes{"-", "1+1"}));
-  }
-  ask(to(kCode, {2}));  // the first is no longer wanted
-  EXPECT_EQ(codes(2), (Codes{"-", "-"}));
+  ask(to(kCode, {1, 2}));
+  EXPECT_EQ(takeCalls(Call::PUT), (Nodes{3, 4, 5}));
+  ask(to(kCode, {1, 2}));
+  EXPECT_EQ(takeCalls(Call::PUT), Nodes{5});  // the others write nothing in vain (H14)
+  EXPECT_EQ(codes(2), (Codes{"1+1", "1+1"}));
 }
 
-TEST_F(ConversionQueueTest, Z3ReplicasReturnOnlyWhileAnEighthOfTheStoreIsFree) {
+TEST_F(ConversionQueueTest, H14ReplicasReturnOnlyAboveTheFloorOfTheStore) {
+  const auto floor = kDiskBytes / kStoreFloorShare + at(1).store->reserveBytes();
   putCold(Encoding(kTag, kCode, nth(1)));
-  leaveFree(1, kDiskBytes / 8 - 100'000);
+  leaveFree(1, floor - 100'000);
   ask(to(kReplicas, {1}));
   EXPECT_EQ(codes(1), Codes{"2+1"});
-  leaveFree(1, kDiskBytes / 8 + 100'000);
+  leaveFree(1, floor + 100'000);
   EXPECT_EQ(ask(to(kReplicas, {1})).lastFailure, Errno::NO_SPACE);
   EXPECT_EQ(codes(1), Codes{"-"});
 }

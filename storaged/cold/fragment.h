@@ -36,6 +36,40 @@ struct FragmentState {
   }
 };
 
+using FragmentRoom = schema::Fragments::Room;
+
+struct FragmentRange {
+  // As in schema::Fragments::Range.
+  uint64_t digest = 0, chainState = 0;
+  uint32_t coldBlocks = 0;
+  bool operator==(const FragmentRange&) const = default;
+};
+using FragmentRanges = std::map<BlockId, FragmentRange>;  // by their first id
+
+struct FragmentSummary {
+  FragmentRanges ranges;
+  BlockId upTo;
+};
+
+inline FragmentRanges fromWire(capnp::List<schema::Fragments::Range>::Reader list) {
+  FragmentRanges ranges;
+  for (auto r : list)
+    ranges[BlockId(r.getFirst())] = {r.getDigest(), r.getChainState(), r.getColdBlocks()};
+  return ranges;
+}
+
+inline void toWire(const FragmentRanges& ranges,
+                   capnp::List<schema::Fragments::Range>::Builder list) {
+  uint32_t i = 0;
+  for (const auto& [first, range] : ranges) {
+    auto b = list[i++];
+    b.setFirst(first.value);
+    b.setDigest(range.digest);
+    b.setChainState(range.chainState);
+    b.setColdBlocks(range.coldBlocks);
+  }
+}
+
 struct FragmentPage {
   std::vector<FragmentState> fragments;
   bool atEnd = false;  // otherwise there is at least one

@@ -128,13 +128,50 @@ kj::Promise<Outcome<FragmentPage>> FragmentClient::list(To to, FragmentRef above
   });
 }
 
-kj::Promise<Errno> FragmentClient::put(To to, FragmentLabel label, Bytes data) {
-  return call<Errno>(to.node, [this, to, label = kj::mv(label), data](Service service) {
-    return kj::Promise<Errno>(upload(kj::mv(service), to, label, data));
+kj::Promise<Outcome<FragmentSummary>> FragmentClient::summary(To to, FragmentRef above,
+                                                              BlockId upTo) {
+  using Result = Outcome<FragmentSummary>;
+  return call<Result>(to.node, [this, to, above, upTo](Service service) {
+    kj::Promise<capnp::Response<Rpc::SummaryResults>> answered =
+        inOrder<Rpc::SummaryResults>(to.epoch, [service, above, upTo]() mutable {
+          auto request = service.summaryRequest();
+          refToWire(above, request.initAbove());
+          request.setUpTo(upTo.value);
+          return request;
+        });
+    return answered.then(
+        [above](auto&& answer) -> Result {
+          if (answer.getErr() != Errno::OK) return answer.getErr();
+          if (answer.getUpTo() <= above.block.value) return Errno::IO;
+          return FragmentSummary{fromWire(answer.getRanges()), BlockId(answer.getUpTo())};
+        },
+        [](kj::Exception&& e) -> Result {
+          if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
+          return Errno::NOT_SUP;
+        });
   });
 }
 
-Task<Errno> FragmentClient::upload(Service service, To to, FragmentLabel label, Bytes data) {
+kj::Promise<Errno> FragmentClient::confirm(To to, FragmentRef above, BlockId upTo,
+                                           FragmentRanges ranges) {
+  return call<Errno>(to.node, [this, to, above, upTo, ranges = kj::mv(ranges)](Service service) {
+    auto request = service.confirmRequest();
+    keeper_.fillContext(request.initAt(), to.epoch);
+    refToWire(above, request.initAbove());
+    request.setUpTo(upTo.value);
+    toWire(ranges, request.initRanges(ranges.size()));
+    return request.send().then([](auto&&) { return Errno::OK; });
+  });
+}
+
+kj::Promise<Errno> FragmentClient::put(To to, FragmentLabel label, Bytes data, FragmentRoom room) {
+  return call<Errno>(to.node, [this, to, label = kj::mv(label), data, room](Service service) {
+    return kj::Promise<Errno>(upload(kj::mv(service), to, label, data, room));
+  });
+}
+
+Task<Errno> FragmentClient::upload(Service service, To to, FragmentLabel label, Bytes data,
+                                   FragmentRoom room) {
   auto opened = co_await service.uploadRequest().send();
   auto target = opened.getUpload();
   for (size_t at = 0; at < data.size(); at += kWriteBytesMax) {
@@ -144,11 +181,12 @@ Task<Errno> FragmentClient::upload(Service service, To to, FragmentLabel label, 
     co_await request.send();
     heard_[to.node] = {env_.clock.bootMs()};
   }
-  auto finished = inOrder<Rpc::Upload::FinishResults>(to.epoch, [&target, &label]() {
+  auto finished = inOrder<Rpc::Upload::FinishResults>(to.epoch, [&target, &label, room]() {
     auto request = target.finishRequest();
     request.setManifest(labelToWire(label.manifest.encode()));
     request.setPosition(label.position);
     request.setSealed(label.sealedIn != 0);
+    request.setRoom(room);
     return request;
   });
   co_return co_await errorIn(kj::mv(finished));

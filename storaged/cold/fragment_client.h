@@ -26,7 +26,12 @@ class FragmentClient {
   // All of the span. Its sums are passed on unverified.
   kj::Promise<Outcome<Manifest>> manifest(To to, FragmentRef ref);
   kj::Promise<Outcome<FragmentPage>> list(To to, FragmentRef above, BlockId upTo);
-  kj::Promise<Errno> put(To to, FragmentLabel label, Bytes data);  // which outlives the call
+  kj::Promise<Outcome<FragmentSummary>> summary(To to, FragmentRef above, BlockId upTo);
+  // NOT_SUP also if it runs an older release.
+  kj::Promise<Errno> confirm(To to, FragmentRef above, BlockId upTo, FragmentRanges ranges);
+  kj::Promise<Errno> put(To to, FragmentLabel label, Bytes data,
+                         FragmentRoom room = FragmentRoom::ANY);
+  // The data outlives the call.
   kj::Promise<Errno> seal(To to, FragmentRef ref, bool sealed);
   kj::Promise<Errno> remove(To to, std::vector<FragmentRef> refs);
   kj::Promise<Errno> syncChain(To to, ChainId chain);
@@ -42,7 +47,7 @@ class FragmentClient {
   template <typename Result, typename Send> kj::Promise<Result> call(NodeId node, Send send);
   template <typename Results, typename Make>
   Task<capnp::Response<Results>> inOrder(uint64_t epoch, Make makeRequest);
-  Task<Errno> upload(Service service, To to, FragmentLabel label, Bytes data);
+  Task<Errno> upload(Service service, To to, FragmentLabel label, Bytes data, FragmentRoom room);
   Task<void> untilOffline(NodeId node);
 
   struct Heard {

@@ -12,24 +12,39 @@ constexpr uint64_t kLoanShareOfReserve = 4;
 
 }  // namespace
 
-Task<void> FragmentStore::load() {
-  IdRange keys{kLastBlock};
-  auto numbers = co_await chainsOn(store_, keys);
-  for (auto number : numbers) {
-    auto label = labelAt(store_.list(BlockId(number, 0), 1).at(0));
-    KJ_REQUIRE(label.has_value(), "a fragment is of a version that this program does not know");
-    numbers_[FragmentRef::of(label->manifest, label->position).place()] = number;
-    taken_.insert(number);
+Task<void> FragmentStore::load(Numbers known) {
+  numbers_ = kj::mv(known);
+  for (auto [place, number] : numbers_) taken_.insert(number);
+  std::vector<IdRange> gaps{{kLastBlock}};
+  for (auto number : taken_) {
+    gaps.back().upTo = BlockId(idsOf(number).above.value - 1);
+    gaps.push_back({idsOf(number).upTo});
+  }
+  for (auto gap : gaps) {
+    auto numbers = co_await chainsOn(store_, gap);
+    for (auto number : numbers) {
+      auto label = labelAt(store_.list(BlockId(number, 0), 1).at(0));
+      KJ_REQUIRE(label.has_value(), "a fragment is of a version that this program does not know");
+      numbers_[FragmentRef::of(label->manifest, label->position).place()] = number;
+      taken_.insert(number);
+    }
   }
   // A crash may have cut off the mark of a seal, which no chain's recovery would supply.
   for (auto key : store_.uncertain()) {
-    if (isFragmentKey(key)) store_.commit(key, labelAt(key).value().manifest.tag);
+    if (isFragmentKey(key)) store_.commit(key, store_.find(key).orDefault(StoredBlock()).at);
   }
 }
 
 BlockId FragmentStore::keyOf(const FragmentRef& ref) const {
   auto found = numbers_.find(ref.place());
   return found == numbers_.end() ? BlockId() : BlockId(found->second, ref.block.sequence());
+}
+
+bool FragmentStore::hasBad(IdRange keys) const {
+  auto hasAny = [keys](const auto& all) {
+    return all.upper_bound(keys.above) != all.upper_bound(keys.upTo);
+  };
+  return hasAny(bad_.all()) || hasAny(marked_);
 }
 
 bool FragmentStore::addPosition(StripePosition place) {
@@ -108,7 +123,7 @@ FragmentBytes FragmentStore::held() {
   return held;
 }
 
-Task<Errno> FragmentStore::put(FragmentLabel label, Bytes data) {
+Task<Errno> FragmentStore::put(FragmentLabel label, Bytes data, FragmentRoom room) {
   const auto& manifest = label.manifest;
   if (data.size() != manifest.fragmentBytes()) co_return Errno::CORRUPT;
   auto sums = unitSums(0, data);  // first, so that they are of the bytes that are verified
@@ -120,8 +135,11 @@ Task<Errno> FragmentStore::put(FragmentLabel label, Bytes data) {
   if (auto other = labelAt(key); other && !find(ref))
     co_return older(manifest.tag, other->manifest.tag) ? Errno::EXIST : Errno::BUSY;
 
-  // A new encoding, which comes unsealed, is about to free more than it takes.
-  bool freesSpace = label.sealedIn == 0 && manifest.code.data > 1;
+  if (room == FragmentRoom::ABOVE_FLOOR && !store_.keepsFloorWith(data.size()) && !find(ref))
+    co_return Errno::NO_SPACE;
+  // An older head does not say that a new encoding, which comes unsealed, frees more than it takes.
+  bool freesSpace = room == FragmentRoom::BORROWED ||
+                    (room == FragmentRoom::ANY && label.sealedIn == 0 && manifest.code.data > 1);
   InstallOptions options{label.encode(),
                          freesSpace ? store_.reserveBytes() / kLoanShareOfReserve : 0};
   auto opened = co_await store_.install(key, data.size(), options);
@@ -135,12 +153,14 @@ Task<Errno> FragmentStore::put(FragmentLabel label, Bytes data) {
 Task<Errno> FragmentStore::seal(FragmentRef ref, uint64_t sealedIn) {
   auto key = keyOf(ref);
   auto lock = co_await locks_.exclusive(key);
-  auto label = find(ref);
+  auto label = sealedIn == 0 ? labelAt(key) : find(ref);
   if (!label) co_return sealedIn == 0 ? Errno::OK : Errno::NO_BLOCK;
   if (std::exchange(label->sealedIn, sealedIn) == sealedIn) co_return Errno::OK;
-  BlockWrite write{.block = key, .at = label->manifest.tag, .label = label->encode()};
+  auto at = store_.find(key).orDefault(StoredBlock()).at;
+  BlockWrite write{.block = key, .at = {at.epoch, at.version + 1}, .label = label->encode()};
   auto err = co_await store_.apply(write);
   if (err == Errno::OK) store_.commit(key, write.at);
+  bad_.relabeled(key, at);
   co_return err;
 }
 

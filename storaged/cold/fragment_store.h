@@ -2,7 +2,8 @@
 // The fragments on this store (Z2).
 //
 // Each position of a stripe gets a number of its own among the chain ids above kLastBlock, and a
-// fragment's key is that with its block's sequence. A start learns the numbers from the labels.
+// fragment's key is that with its block's sequence. A start learns the numbers from the labels,
+// unless FragmentMemo knows them. A fragment's version rises with each change of its seal, so range digests show that.
 //
 // Thread: the loop's. Owner: ColdData. Changes are durable with the store's next sync.
 // Errors: as in schema::Fragments; BUSY instead of EXIST, unless the other fragment has a later tag.
@@ -19,7 +20,11 @@ class FragmentStore {
       : clock_(clock), store_(store), locks_(locks), bad_(bad) {}
   KJ_DISALLOW_COPY(FragmentStore);
 
-  Task<void> load();  // before any other call
+  using Numbers = std::map<StripePosition, ChainId>;
+  Task<void> load(Numbers known = {});  // before any other call
+  const Numbers& numbers() const { return numbers_; }
+  BlockId keyOf(const FragmentRef& ref) const;  // 0: it has never had that position
+  bool hasBad(IdRange keys) const;
 
   Task<Outcome<BlockPiece>> read(FragmentRef ref, BlockSpan span);
   Task<Outcome<Manifest>> manifest(FragmentRef ref);
@@ -28,13 +33,13 @@ class FragmentStore {
   std::optional<FragmentLabel> markBad(BlockId key);  // until it is replaced or removed
   FragmentBytes held();
 
-  Task<Errno> put(FragmentLabel label, Bytes data);  // which outlives the call
+  Task<Errno> put(FragmentLabel label, Bytes data, FragmentRoom room = FragmentRoom::ANY);
+  // The data outlives the call.
   Task<Errno> seal(FragmentRef ref, uint64_t sealedIn);
   Task<Errno> remove(FragmentRef ref);
   Task<Errno> removeAllOf(BlockId freed);
 
  private:
-  BlockId keyOf(const FragmentRef& ref) const;  // 0: it has never had that position
   bool addPosition(StripePosition place);       // false: no number is left
   std::optional<FragmentLabel> labelAt(BlockId key);
   std::optional<FragmentLabel> find(const FragmentRef& ref);
@@ -43,7 +48,7 @@ class FragmentStore {
   BlockStore& store_;
   UpdateLocks& locks_;
   BadBlocks& bad_;
-  std::map<StripePosition, ChainId> numbers_;
+  Numbers numbers_;
   std::set<ChainId> taken_;  // their values
   std::set<BlockId> marked_;  // BadBlocks lists only so many
 };

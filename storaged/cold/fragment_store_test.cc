@@ -49,10 +49,13 @@ TEST_F(FragmentStoreTest, Z2ACallMustNameBlockCodePositionAndManifest) {
     EXPECT_EQ(readError(ref), Errno::NO_BLOCK);
     EXPECT_EQ(wait(fragments().manifest(ref)).err(), Errno::NO_BLOCK);
     EXPECT_EQ(wait(fragments().seal(ref, 20)), Errno::NO_BLOCK);
-    EXPECT_EQ(wait(fragments().seal(ref, kUnsealed)), Errno::OK);
     EXPECT_EQ(wait(fragments().remove(ref)), Errno::OK);
   }
+  for (size_t i = 0; i < 4; ++i) EXPECT_EQ(wait(fragments().seal(wrong[i], kUnsealed)), Errno::OK);
   EXPECT_EQ(fragmentAt(1, cold).value().sealedIn, kSealed);
+  // A write must unseal an earlier code's fragments too, whose manifest the head no longer has (Z9).
+  EXPECT_EQ(wait(fragments().seal(wrong[4], kUnsealed)), Errno::OK);
+  EXPECT_EQ(fragmentAt(1, cold).value().sealedIn, kUnsealed);
 }
 
 TEST_F(FragmentStoreTest, Z2AFragmentIsNeverReplacedByOneOfAnotherManifest) {
@@ -188,7 +191,7 @@ class FragmentStoreModel : public FragmentStoreTest {
     } else if (kind == 1) {
       EXPECT_EQ(wait(fragments().seal(of.ref(place.position), sealedIn)),
                 matches || sealedIn == 0 ? Errno::OK : Errno::NO_BLOCK);
-      if (matches) state.sealedIn = sealedIn;
+      if (matches || sealedIn == 0) state.sealedIn = sealedIn;
     } else {
       EXPECT_EQ(wait(fragments().remove(of.ref(place.position))), Errno::OK);
       if (matches) state = {};

@@ -12,10 +12,10 @@ constexpr uint64_t kReleaseWaitMs = 2'000;
 struct StripeMonitor::Pass {
   StripeId id;
   uint64_t generation;
-  IdRange left = idsOf(id.chain);
+  IdRange left = {};  // of the range that it compares
   Setbacks setbacks = {};
   std::map<BlockId, Findings> work = {};  // of the last page
-  uint64_t coldBlocks = 0;
+  uint64_t coldBlocks = 0, pages = 0;
 };
 
 StripeMonitor::StripeMonitor(const ColdParts& parts, AskFates askFates)
@@ -88,8 +88,36 @@ Task<void> StripeMonitor::pass(StripeId id) {
   auto beganMs = now();
   state.beginPass(beganMs);
   Pass pass{id, state.generation()};
-  while (pass.left.above < pass.left.upTo) {
-    co_await comparePage(pass);
+  for (auto left = idsOf(id.chain); left.above < left.upTo;) {
+    ChangedRanges ranges(parts_, id, left, pass.setbacks);
+    {
+      auto turn = co_await turns_.reserve(1);
+      if (state.generation() != pass.generation) co_return;
+      co_await ranges.find();
+    }
+    if (state.generation() != pass.generation) co_return;
+    note(id, ranges.skipped(), pass.setbacks);
+    pass.coldBlocks += ranges.skippedColdBlocks();
+    for (auto range : ranges.changed()) {
+      pass.left = range;
+      co_await compareRange(pass, ranges);
+      if (state.generation() != pass.generation) co_return;
+    }
+    co_await ranges.confirm();
+    if (state.generation() != pass.generation) co_return;
+    left.above = ranges.upTo();
+  }
+  state.endPass(now(), now() - beganMs, pass.coldBlocks);
+}
+
+Task<void> StripeMonitor::compareRange(Pass& pass, ChangedRanges& ranges) {
+  auto id = pass.id;
+  auto& state = stateOf(id);
+  for (; pass.left.above < pass.left.upTo; ++pass.pages) {
+    // Clients wait for lost manifests.
+    if (pass.pages != 0 && manifestsLostAt(*parts_.keeper.view().chain(id.chain)) == 0)
+      co_await parts_.pace.turn();
+    co_await comparePage(pass, ranges);
     auto work = std::exchange(pass.work, {});
     for (const auto& one : work) {
       kj::Own<Admission::Room> turn;
@@ -103,10 +131,9 @@ Task<void> StripeMonitor::pass(StripeId id) {
     }
     if (state.generation() != pass.generation) co_return;
   }
-  state.endPass(now(), now() - beganMs, pass.coldBlocks);
 }
 
-Task<void> StripeMonitor::comparePage(Pass& pass) {
+Task<void> StripeMonitor::comparePage(Pass& pass, ChangedRanges& ranges) {
   // The chain's blocks come first: one that becomes cold later has its fragments listed, or gets them
   // from an encoding that reconciles it.
   auto turn = co_await turns_.reserve(1);
@@ -133,6 +160,7 @@ Task<void> StripeMonitor::comparePage(Pass& pass) {
   auto settled = assess(id.code, listing.none, std::nullopt, epoch);
   for (auto [block, manifest] : manifests) {
     pass.coldBlocks += manifest.has_value();
+    ranges.noteBlock(block, listing.of(block), manifest);
     auto found = assess(id.code, listing.of(block), manifest, epoch);
     if (found.needsWork || state.lostFrom(block)) {
       pass.work[block] = found;
@@ -211,6 +239,9 @@ Task<Errno> StripeMonitor::reconcile(BlockId block) {
   if (!parts_.keeper.isHead(block.chain())) co_return Errno::WRONG_EPOCH;
   auto result = Errno::OK;
   auto ids = activeIn(block.chain());
+  // Its own code comes first: another one's fragments stay until these are sealed.
+  auto code = manifestOf(parts_.store, block).value_or(Manifest()).code;
+  std::stable_partition(ids.begin(), ids.end(), [code](StripeId id) { return id.code == code; });
   for (auto id : ids) {
     Setbacks setbacks;
     auto found = co_await reconcileIn(id, block, setbacks);

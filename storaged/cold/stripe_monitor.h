@@ -1,6 +1,7 @@
 #pragma once
 // Decides when the blocks of this head's stripes are reconciled (Z7): all of a stripe in a pass, or
-// single ones on suspicion. A pass compares listings, and takes up only the blocks that need work.
+// single ones on suspicion. A pass compares listings of the ranges that have changed, and takes up
+// only the blocks that need work.
 //
 // Thread: the loop's. Owner: ColdData. Invariants:
 //   1. A stripe has at most one pass at a time, which ends when its members change.
@@ -8,6 +9,7 @@
 
 #include "storaged/chain/admission.h"
 #include "storaged/cold/block_reconciler.h"
+#include "storaged/cold/changed_ranges.h"
 #include "storaged/cold/stripe_state.h"
 
 namespace dfs {
@@ -39,7 +41,8 @@ class StripeMonitor {
   void viewChanged();
   Task<void> schedule();
   Task<void> pass(StripeId id);
-  Task<void> comparePage(Pass& pass);
+  Task<void> compareRange(Pass& pass, ChangedRanges& ranges);
+  Task<void> comparePage(Pass& pass, ChangedRanges& ranges);
   Task<void> dropFreed(const BlockPage& page, StripeListing& listing);
   Task<void> checkSuspects(StripeId id);
   Task<Findings> reconcileIn(StripeId id, BlockId block, Setbacks& setbacks);

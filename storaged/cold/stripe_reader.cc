@@ -135,14 +135,15 @@ Task<Errno> StripeReader::assemble(Source& source, BlockSpan chunks, BlockBytes&
   auto err = Errno::OK;
   if (chunks.bytes <= kReadBytesMax) {
     auto found = co_await gather(source, source.members, chunks, k);
-    // The damage to different fragments may be in different chunks.
-    if (found.pieces.size() >= k || !found.metDamage || chunks.bytes == chunk) {
+    // The damage to different fragments may be in different chunks, or units of one.
+    if (found.pieces.size() >= k || !found.metDamage || chunks.bytes == kUnitBytes) {
       for (uint8_t position = 0; position < k && err == Errno::OK; ++position)
         err = fillIn(source, found, position, chunks, into);
       co_return err;
     }
   }
-  auto half = chunks.bytes / chunk / 2 * chunk;
+  auto step = chunks.bytes > chunk ? chunk : kUnitBytes;
+  auto half = chunks.bytes / step / 2 * step;
   kj::Vector<kj::Promise<Errno>> halves;
   halves.add(assemble(source, {chunks.offset, half}, into));
   halves.add(assemble(source, {chunks.offset + half, chunks.bytes - half}, into));
@@ -172,7 +173,13 @@ Errno StripeReader::fillIn(const Source& source, const Gathered& found, uint8_t 
     memset(target, 0, part.bytes);
     return Errno::OK;
   }
-  if (!matchesChunks(manifest, position, chunks.offset, pieces[position])) {
+  // A part of a chunk has only the checksums of its stores.
+  auto isIntact = [&](auto& one) {
+    return unitSums(chunks.offset, one.second.data) == one.second.sums;
+  };
+  bool isPart = chunks.bytes < manifest.chunkBytes();
+  if (isPart ? !std::ranges::all_of(found.pieces, isIntact)
+             : !matchesChunks(manifest, position, chunks.offset, pieces[position])) {
     KJ_LOG(ERROR, "the fragments of a block do not match its manifest", manifest.block, position);
     return Errno::IO;
   }

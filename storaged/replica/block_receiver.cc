@@ -101,6 +101,8 @@ Task<Outcome<UnitSet>> BlockReceiver::install(RequestContext sender, kj::Own<Ins
   if (isOutdated(block, piece->state.at)) co_return Errno::STALE;
   if (!parts_.keeper.isFormatFinal()) piece->layout = {};
   if (piece->offset == 0) {
+    if (piece->background && !parts_.store.keepsFloorWith(0) && parts_.store.find(block) == nullptr)
+      co_return Errno::NO_SPACE;
     auto offers = std::exchange(piece->layout.sharing, {});
     refusal = co_await beginInstall(sender, block, piece->state, kj::mv(offers));
     if (refusal != Errno::OK) co_return refusal;

@@ -22,7 +22,7 @@ struct InstallPiece {
   uint32_t hole = 0;  // bytes of zeros between the previous piece and this one
   Bytes data;
   kj::Array<uint64_t> sums;
-  bool last = false;
+  bool last = false, background = false;
   BlockLayout layout;
   kj::Own<void> kept;  // owns `data`
 };

@@ -1,7 +1,5 @@
 #include "storaged/replica/late_comparison.h"
 
-#include "common/cluster/conversion_floor.h"
-
 #include <algorithm>
 
 namespace dfs {
@@ -102,15 +100,17 @@ Task<Errno> LateComparison::setAsideOne(BlockId block) {
   auto lock = co_await parts_.locks.exclusive(block);
   auto stored = parts_.store.find(block).orDefault(StoredBlock());
   if (stored.length == 0) co_return Errno::OK;  // freed meanwhile
-  auto space = parts_.store.space();
-  if (space.freeBytes < parts_.store.reserveBytes() / 2 + stored.length) co_return Errno::NO_SPACE;
+  // It may be a last copy, so it is urgent (H14).
+  bool hasRoomForBoth = parts_.store.keepsFloorWith(stored.length);
+  if (parts_.store.space().freeBytes < parts_.store.reserveBytes() / 2 + stored.length)
+    co_return Errno::NO_SPACE;
   auto contents = co_await contentsOf(block, stored.length);
   if (!contents.ok()) co_return contents.err();
   SetAsideKey key{block, stored.at.epoch, stored.at.version};
   auto err = co_await shelf_.put(key, kj::mv(*contents));
   if (err != Errno::OK) co_return err;
   KJ_LOG(INFO, "a replica that differs after an outage is set aside", block);
-  if (isAboveConversionFloor(space.freeBytes, space.totalBytes)) co_return Errno::OK;
+  if (hasRoomForBoth) co_return Errno::OK;
   // It is moved instead of copied, or the comparison could never end.
   err = co_await shelf_.sync();
   if (err == Errno::OK) err = co_await parts_.store.erase(block);

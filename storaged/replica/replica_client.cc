@@ -130,11 +130,14 @@ kj::Promise<std::vector<ReplicaReply>> ReplicaClient::sendSmall(
   return send(replica.applyUpdatesRequest(capnp::MessageSize{words, 0}));
 }
 
-kj::Promise<Errno> ReplicaClient::whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
-  return bounded<Errno>(to, 3 * kForwardTryMs, sendWhole(to, epoch, block, lost), Errno::AGAIN);
+kj::Promise<Errno> ReplicaClient::whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost,
+                                        SpaceClaim claim) {
+  return bounded<Errno>(to, 3 * kForwardTryMs, sendWhole(to, epoch, block, lost, claim),
+                        Errno::AGAIN);
 }
 
-Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost) {
+Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost,
+                                     SpaceClaim claim) {
   auto replica = co_await peers_.replica(to);
   auto found = store_.find(block);
   if (found == nullptr) co_return Errno::NO_BLOCK;
@@ -164,6 +167,7 @@ Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, U
     if (piece->data.size() != bytes) co_return Errno::IO;
     auto req = replica.installRequest(capnp::MessageSize{bytes / 8 + 600, 0});
     keeper_.fillContext(req.initAt(), epoch);
+    req.setBackground(claim != SpaceClaim::URGENT);
     describeInstall(block, stored, req);
     req.setOffset(offset);
     req.setHole(hole);
@@ -197,6 +201,7 @@ Task<ReplicaReply> ReplicaClient::sendReserve(NodeId to, uint64_t epoch, BlockUp
   req.setOffset(first.offset);
   req.setBytes(first.bytes);
   req.setClearFrom(shape.clearFrom);
+  req.setBackground(shape.background);
   if (!shape.isPlain()) shapeToWire(shape, req.initUpdate());
   auto answer = co_await req.send();
   co_return ReplicaReply{answer.getErr(), answer.getRoomy()};

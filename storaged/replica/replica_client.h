@@ -52,7 +52,8 @@ class ReplicaClient {
   kj::Promise<ReplicaReply> update(NodeId to, kj::Own<Payload> payload, Step step);
   // NO_BLOCK, STALE: the successor needs the whole block, perhaps because it is of an older release.
   // AGAIN after kForwardTryMs.
-  kj::Promise<Errno> whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
+  kj::Promise<Errno> whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost,
+                           SpaceClaim claim = SpaceClaim::URGENT);
   // The block as it is stored here. CORRUPT: a unit that is not among `lost` cannot be read.
   // REQUIRES: the caller has the block's exclusive lock.
   kj::Promise<ReplicaReply> reserve(NodeId to, uint64_t epoch, BlockUpdate shape);
@@ -83,7 +84,7 @@ class ReplicaClient {
   kj::Promise<ReplicaReply> sendAlone(Update& update);
   kj::Promise<std::vector<ReplicaReply>> sendSmall(const std::vector<Update*>& updates);
   void fill(schema::Apply::Builder b, const Update& update) const;
-  Task<Errno> sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost);
+  Task<Errno> sendWhole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost, SpaceClaim claim);
   Task<ReplicaReply> sendReserve(NodeId to, uint64_t epoch, BlockUpdate shape);
   Task<FetchedPiece> sendFetch(NodeId from, BlockId block, uint32_t offset, uint32_t bytes,
                                Fetch how);

@@ -210,7 +210,9 @@ Task<Errno> ResyncSender::sendLocked(BlockId block, Goal goal, UnitSet lost) {
   } else {
     co_return Errno::OK;  // removed meanwhile
   }
-  auto err = co_await parts_.client.whole(goal.successor, goal.epoch, block, lost);
+  const auto& view = parts_.keeper.view();
+  auto claim = claimOfResync(view, *view.chain(block.chain()), goal.successor);
+  auto err = co_await parts_.client.whole(goal.successor, goal.epoch, block, lost, claim);
   installed_ += err == Errno::OK;
   co_return err;
 }

@@ -11,7 +11,8 @@ SpaceReservations::SpaceReservations(const ReplicaParts& parts) : parts_(parts) 
 Task<Outcome<kj::Own<SpaceReservations::Guard>>> SpaceReservations::reserve(uint64_t epoch,
                                                                             BlockUpdate shape) {
   auto block = shape.block;
-  if (shape.allocate.bytes != 0 || !hasHeadroom(block.chain(), epoch)) {
+  if (shape.allocate.bytes != 0 || !hasHeadroom(block.chain(), epoch) ||
+      (shape.background && !isAboveFloor(block.chain()))) {
     auto answer = co_await reserveFromHere(epoch, kj::mv(shape));
     if (answer.err != Errno::OK) co_return answer.err;
   }
@@ -30,6 +31,7 @@ Task<ReplicaReply> SpaceReservations::reserveFromHere(uint64_t epoch, BlockUpdat
   auto block = shape.block;
   auto chain = block.chain();
   ReplicaReply answer{Errno::OK, true};
+  bool isBackground = shape.background;
   answer.err = co_await reserveHere(shape);
   if (parts_.keeper.epochOf(chain) != epoch) answer.err = Errno::WRONG_EPOCH;
   auto after = successors(chain);
@@ -48,11 +50,16 @@ Task<ReplicaReply> SpaceReservations::reserveFromHere(uint64_t epoch, BlockUpdat
     co_return ReplicaReply{answer.err, false};
   }
   noteHeadroom(chain, epoch, answer.hasHeadroom);
+  for (auto node : after) {
+    if (isBackground) aboveFloorUntilMs_[node] = parts_.env.clock.bootMs() + kHeadroomValidMs;
+  }
   co_return ReplicaReply{Errno::OK, answer.hasHeadroom && promiseHeadroom()};
 }
 
 Task<Errno> SpaceReservations::reserveHere(BlockUpdate shape) {
   auto bytes = shape.allocate.bytes;
+  if (shape.background && !parts_.store.keepsFloorWith(preallocatingBytes_ + bytes))
+    co_return Errno::NO_SPACE;
   while (bytes != 0 && parts_.env.clock.bootMs() < promisedUntilMs_ &&
          !hasSpare(kHeadroomBytes / 2 + bytes))
     co_await parts_.env.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
@@ -99,6 +106,13 @@ void SpaceReservations::releaseOlderThan(uint64_t bootMs) {
 bool SpaceReservations::hasSpare(uint64_t bytes) const {
   return parts_.store.space().freeBytes >=
          parts_.store.reserveBytes() + preallocatingBytes_ + bytes;
+}
+
+bool SpaceReservations::isAboveFloor(ChainId chain) {
+  auto hasTaken = [this](NodeId node) {
+    return aboveFloorUntilMs_[node] > parts_.env.clock.bootMs();
+  };
+  return parts_.store.keepsFloorWith(0) && std::ranges::all_of(successors(chain), hasTaken);
 }
 
 bool SpaceReservations::promiseHeadroom() {

@@ -5,7 +5,8 @@
 // changed. The step is skipped while every member has lately reported headroom, in any chain: it
 // has kHeadroomBytes free, more than all heads can send before that report expires. A preallocation
 // takes space without sending bytes. So it always reserves, and leaves half of kHeadroomBytes alone
-// for as long as anybody may rely on such a report.
+// for as long as anybody may rely on such a report. Background updates also need a recent
+// reservation that kept the floor of H14.
 //
 // Thread: the loop's. Owner: Replication; outlives every Guard.
 // Invariant: a reservation ends with its chain's epoch at the latest.
@@ -58,12 +59,14 @@ class SpaceReservations {
   void releaseAll(ChainId chain);
   bool mayGetWholeBlock(const BlockUpdate& shape);
   bool hasSpare(uint64_t bytes) const;
+  bool isAboveFloor(ChainId chain);  // this member, and lately all after it
   bool promiseHeadroom();  // false: this member has none
   std::vector<NodeId> successors(ChainId chain) const;
 
   const ReplicaParts parts_;
 
   std::map<NodeId, uint64_t> headroomUntilMs_;  // of stores that come after this one in some chain
+  std::map<NodeId, uint64_t> aboveFloorUntilMs_;  // likewise
   uint64_t promisedUntilMs_ = 0;
   std::map<BlockId, Reservation> reserved_;  // and not applied yet
   uint64_t preallocatingBytes_ = 0;          // their sum

@@ -89,6 +89,7 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
   piece->data = params.getData();
   piece->sums = kj::heapArrayFromIterable<uint64_t>(params.getSums());
   piece->last = params.getLast();
+  piece->background = params.getBackground();
   piece->kept = kj::heap(context);
   auto block = piece->block;
   bool bad = !block.chain() || state.getVersion() == 0 || state.getLength() > kBlockBytes ||
@@ -247,6 +248,7 @@ Task<void> reserveOne(AccessParts* parts, ReserveContext context) {
   BlockUpdate shape{
       BlockId(params.getBlock()), {{params.getOffset(), params.getBytes()}}, params.getClearFrom()};
   if (params.hasUpdate()) shape = shapeFromWire(params.getUpdate(), 0, UpdateFields::ALL);
+  shape.background = params.getBackground();
   if (shape.checkShape() != Errno::OK) co_return context.getResults().setErr(Errno::INVAL);
   auto answer =
       co_await parts->replication.reservations.reserveForPredecessor(sender, kj::mv(shape));

@@ -97,7 +97,9 @@ class FragmentUpload final : public F::Upload::Server {
     FragmentLabel label{*manifest, params.getPosition(),
                         params.getSealed() ? params.getAt().getEpoch() : 0};
     return calls_->run([&]() {
-      auto put = [this, label]() { return parts_.cold.fragments.put(label, data_); };
+      auto put = [this, label, room = params.getRoom()]() {
+        return parts_.cold.fragments.put(label, data_, room);
+      };
       return replyInOrder(parts_, context, manifest->block, kj::mv(put)).attach(thisCap());
     });
   }
@@ -131,6 +133,36 @@ kj::Promise<void> FragmentService::list(ListContext context) {
         return Errno::OK;
       });
     });
+  });
+}
+
+kj::Promise<void> FragmentService::summary(SummaryContext context) {
+  auto above = refFromWire(context.getParams().getAbove());
+  BlockId upTo(context.getParams().getUpTo());
+  if (upTo.chain() != above.block.chain() || upTo <= above.block)
+    return replyErrno(context, Errno::INVAL);
+  return calls_->run([&]() {
+    return replyInOrder(parts_, context, upTo, [&cold = parts_.cold, context, above, upTo]() {
+      kj::Promise<Outcome<FragmentSummary>> summed = cold.memo.summary(above, upTo);
+      return summed.then([call = context](Outcome<FragmentSummary> found) mutable {
+        if (!found.ok()) return found.err();
+        toWire(found->ranges, call.getResults().initRanges(found->ranges.size()));
+        call.getResults().setUpTo(found->upTo.value);
+        return Errno::OK;
+      });
+    });
+  });
+}
+
+kj::Promise<void> FragmentService::confirm(ConfirmContext context) {
+  return calls_->run([&]() -> kj::Promise<void> {
+    auto params = context.getParams();
+    auto above = refFromWire(params.getAbove());
+    BlockId upTo(params.getUpTo());
+    if (parts_.keeper.checkCluster(fromWire(params.getAt())) != Errno::OK ||
+        upTo.chain() != above.block.chain() || upTo <= above.block)
+      return kj::READY_NOW;
+    return parts_.cold.memo.confirm(above, upTo, fromWire(params.getRanges()));
   });
 }
 

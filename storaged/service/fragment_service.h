@@ -15,6 +15,8 @@ class FragmentService final : public schema::Fragments::Server {
   kj::Promise<void> read(ReadContext context) override;
   kj::Promise<void> manifest(ManifestContext context) override;
   kj::Promise<void> list(ListContext context) override;
+  kj::Promise<void> summary(SummaryContext context) override;
+  kj::Promise<void> confirm(ConfirmContext context) override;
   kj::Promise<void> upload(UploadContext context) override;
   kj::Promise<void> seal(SealContext context) override;
   kj::Promise<void> remove(RemoveContext context) override;

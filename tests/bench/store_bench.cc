@@ -1,4 +1,4 @@
-// A synthetic store on a modelled hard disk: tests/store_bench DIRECTORY BLOCKS large|small
+// A synthetic store on a modelled hard disk: tests/store_bench DIRECTORY BLOCKS large|small|fragments
 //
 // The index and the checksums are real, the data is made up when it is read. The model has one head: every read that does not continue the one before it
 // takes 8 ms, at 180 MB/s, and only the store's own cache remembers anything. RESULTS.md has the figures.
@@ -9,6 +9,8 @@
 #include "common/program/process.h"
 #include "common/storage/forwarding_disk.h"
 #include "storaged/block/disk_block_store.h"
+#include "storaged/block/manifest.h"
+#include "storaged/cold/leaf_digests.h"
 #include "storaged/replica/range_comparison.h"
 
 #include <sys/stat.h>
@@ -108,8 +110,13 @@ uint64_t peakMemoryMiB() {
 
 class StoreBench {
  public:
-  StoreBench(std::string directory, uint64_t blocks, uint32_t blockBytes)
-      : directory_(kj::mv(directory)), blocks_(blocks), blockBytes_(blockBytes) {}
+  StoreBench(std::string directory, uint64_t blocks, std::string_view kind)
+      : directory_(kj::mv(directory)),
+        blocks_(blocks),
+        hasFragments_(kind == "fragments"),
+        blockBytes_(hasFragments_     ? fragmentBytesOf(kBlockBytes, kCode)
+                    : kind == "large" ? kBlockBytes
+                                      : 6000) {}
 
   void run() {
     writeIdentity(env_, {{env_.random.next(), 1}, {}}).wait(io_.waitScope);
@@ -121,6 +128,11 @@ class StoreBench {
     restart();
     std::cout << "index: " << bytesIn("index") / blocks_
               << " bytes per block; sums: " << bytesIn("sums") / blocks_ << "\n";
+    if (hasFragments_) {
+      measure("a check of all stripes that finds 10 changed ranges", checkStripes());
+      restart();
+      return measure("listing all fragments", listFragments());
+    }
     measure("first cold read", readSome(1));
     measure("100 random reads", readSome(100));
     restart();
@@ -137,7 +149,19 @@ class StoreBench {
  private:
   static constexpr uint64_t kChains = 100, kIdsPerRange = 64;
 
-  static BlockId idOf(uint64_t n) { return {ChainId(1 + n / kIdsPerRange % kChains), n + 1}; }
+  static constexpr ErasureCode kCode{4, 2};
+
+  ChainId chainOf(uint64_t number) const {
+    return ChainId((hasFragments_ ? kLastBlock.chain().value : 0) + 1 + number % kChains);
+  }
+  BlockId idOf(uint64_t n) const { return {chainOf(n / kIdsPerRange), n + 1}; }
+  static std::string fragmentLabel(uint64_t n) {
+    Manifest manifest{BlockId(ChainId(1), n + 1), kCode, {1, 1}, kBlockBytes};
+    manifest.filled = manifest.allocated = unitRange(0, unitsUpTo(kBlockBytes));
+    manifest.chunkSums.assign(manifest.chunks(), n);
+    manifest.fragmentSums.assign(kCode.width(), n);
+    return FragmentLabel{manifest, 0, 1}.encode();
+  }
   kj::Promise<void> pass(int64_t ms) { return head_.timer.afterDelay(ms * kj::MILLISECONDS); }
   block::DiskBlockStore& store() { return kj::downcast<block::DiskBlockStore>(*store_); }
   block::StoreParts& parts() { return store().parts(); }
@@ -195,6 +219,7 @@ class StoreBench {
     intent.sums.assign(units.count(), checksum(block::bytesOf(std::string(kUnitBytes, kDataByte))));
     for (uint64_t n = 0; n < blocks_; ++n) {
       intent.block = idOf(n);
+      if (hasFragments_) intent.record.label = fragmentLabel(n);
       co_await store_->prefetch(intent.block);
       intent.record.layout.slots = {{parts().pool.take(block::kindFor(blockBytes_)), units}};
       block::UnitAllocator::Claim none(parts().allocator, intent.block);
@@ -256,6 +281,31 @@ class StoreBench {
     }
   }
 
+  Task<void> listIn(IdRange left) {
+    for (bool atEnd = false; !atEnd;) {
+      auto page =
+          co_await readBlockPage(env_.clock, *store_, left, kInventoryBlocksMax, Digests::WITH);
+      atEnd = page.atEnd;
+      if (!atEnd) left.above = page.blocks.rbegin()->first;
+    }
+  }
+  Task<void> listFragments() {
+    co_await begin();
+    for (uint64_t chain = 0; chain < kChains; ++chain) co_await listIn(idsOf(chainOf(chain)));
+  }
+  Task<void> checkStripes() {
+    // What a member reads for the heads' passes (Z7).
+    co_await begin();
+    for (uint64_t chain = 0; chain < kChains; ++chain) {
+      for (auto left = idsOf(chainOf(chain)); left.above < left.upTo;) {
+        auto leaves = co_await readLeafDigests(*store_, left);
+        left.above = leaves.value().upTo;
+      }
+    }
+    for (int changed = 0; changed < 10; ++changed)
+      co_await listIn(idsOfLeaf(leafOf(idOf(env_.random.below(blocks_)))));
+  }
+
   Task<void> eraseAll() {
     co_await begin();
     for (uint64_t n = 0; n < blocks_; ++n) {
@@ -266,6 +316,7 @@ class StoreBench {
 
   const std::string directory_;
   const uint64_t blocks_;
+  const bool hasFragments_;
   const uint32_t blockBytes_;
   kj::AsyncIoContext io_ = kj::setupAsyncIo();
   RealEnv real_{io_, {.directory = directory_}};
@@ -282,10 +333,8 @@ class StoreBench {
 int main(int argc, char** argv) {
   dfs::prepareProcess();
   if (argc != 4 || std::filesystem::exists(argv[1])) {
-    std::cerr << "usage: store_bench NEW-DIRECTORY BLOCKS large|small\n";
+    std::cerr << "usage: store_bench NEW-DIRECTORY BLOCKS large|small|fragments\n";
     return 2;
   }
-  dfs::StoreBench(argv[1], std::stoul(argv[2]),
-                  argv[3] == std::string("large") ? dfs::kBlockBytes : 6000)
-      .run();
+  dfs::StoreBench(argv[1], std::stoul(argv[2]), argv[3]).run();
 }

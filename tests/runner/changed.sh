@@ -23,7 +23,13 @@ selected_unit_programs() {
   done | sed 's,.*/,,' | sort -u
 }
 
-seed_program() { if [ "$1" = ColdSteps ]; then echo dfs_sim_cold_test; else echo dfs_sim_seeds_test; fi; } # KIND
+seed_program() { # KIND
+  case $1 in
+    ColdSteps) echo dfs_sim_cold_test ;;
+    Suspensions) echo dfs_sim_classes_test ;;
+    *) echo dfs_sim_seeds_test ;;
+  esac
+}
 
 selected_simulator_programs() {
   local kind

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Runs the simulator: its scripted histories, and seeds of each kind. The functions named *_jobs print lines for side_by_side.
-seed_kinds=(Promises Group Pages Replays Cold{Data,Group,Pages,Replays,Steps})
+seed_kinds=(Promises Group Pages Replays Placement Suspensions Cold{Data,Group,Pages,Replays,Steps})
 
 simulator_command() { # PRESET PROGRAM
   # Large pages that are never given back make it a sixth faster: it fills and drops much memory.
@@ -21,7 +21,7 @@ seed_jobs() { # PRESET PROGRAM SEEDS KIND...: from seed 1, in pieces
   local kind seeds first each=$(($3 < 75 ? $3 : 75))
   for kind in "${@:4}"; do
     seeds=$3
-    [[ $kind != Cold* ]] || seeds=$((($3 + 3) / 4))
+    [[ $kind != Cold* && $kind != Placement ]] || seeds=$((($3 + 3) / 4))
     for ((first = 1; first <= seeds; first += each)); do
       printf '%s simulator, %s seeds from %s\tDFS_SIM_FIRST=%s DFS_SIM_SEEDS=%s %s --gtest_filter=Simulator.%s*\n' \
         "$1" "${kind,}" "$first" "$first" $((first + each > seeds ? seeds - first + 1 : each)) "$(simulator_command "$1" "$2")" "$kind"

@@ -112,7 +112,7 @@ Task<void> ColdAdmin::agitate(uint64_t pauseMsMax) {
       const auto& manifest = block.replicas[0].manifest;
       if (manifest) manifests_.insert(manifest->id());
       if (isStopping_ || random_.below(oracle.blocks().size() + 8) >= (manifest ? 1 : 12)) continue;
-      convertAtHead(cluster_, id, manifest ? ErasureCode() : wanted);
+      convertAtHead(cluster_, id, manifest && manifest->code == wanted ? ErasureCode() : wanted);
     }
   }
 }

@@ -76,9 +76,8 @@ std::string FragmentOracle::revivable() const {
       std::map<uint64_t, Positions> seals;
       for (const auto& one : block.fragments) {
         const auto& manifest = one.label.manifest;
-        if (!sealCounts(id, one) || manifest.encode() == replica.state.label ||
-            older(replica.state.at, manifest.tag))
-          continue;
+        bool hasSameBytes = replica.manifest && replica.manifest->chunkSums == manifest.chunkSums;
+        if (!sealCounts(id, one) || hasSameBytes || older(replica.state.at, manifest.tag)) continue;
         if (seals[manifest.id()].set(one.label.position).count() >= manifest.code.data)
           return aboutBlock(id, "could be recovered as it was before");
       }

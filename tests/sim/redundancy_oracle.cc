@@ -76,12 +76,13 @@ std::vector<RedundancyOracle::LiveBlock> RedundancyOracle::liveBlocks() {
         isShort = isShort || copies(pool.replicas) < copies(policy.replicas);
         text += " " + policyLabel(policy);
       }
-      // A pool with a fixed count is not the one that follows the cluster's, even if they are equal now.
       auto policy = decisive(file.policies);
-      bool matches =
-          pool.replicas == policy.replicas &&
-          (policy.storageClass == StorageClass::ANY || policy.storageClass == pool.storageClass);
-      blocks.push_back({ino, row.block, pool, isShort, matches, text});
+      bool hasClass =
+          policy.storageClass == StorageClass::ANY || policy.storageClass == pool.storageClass;
+      // New blocks keep a fixed count apart from the cluster's, even if they are equal now.
+      bool matches = hasClass && pool.replicas == policy.replicas;
+      bool isMisplaced = !hasClass || copies(pool.replicas) != copies(policy.replicas);
+      blocks.push_back({ino, row.block, pool, isShort, matches, isMisplaced, text});
     }
   }
   return blocks;
@@ -101,7 +102,7 @@ std::vector<std::string> RedundancyOracle::wrongNewBlocks() {
 RedundancyOracle::Shortfall RedundancyOracle::shortfall() {
   Shortfall found;
   for (auto& live : liveBlocks()) {
-    if (!live.meetsPolicy) found.misplaced.insert(live.file);
+    if (live.isMisplaced) found.misplaced.insert(live.file);
     if (live.isUnderReplicated) found.underReplicated.insert(live.file);
   }
   return found;

@@ -46,7 +46,7 @@ class RedundancyOracle {
     InodeId file;
     BlockId block;
     PoolId pool;
-    bool isUnderReplicated, meetsPolicy;
+    bool isUnderReplicated, meetsPolicy, isMisplaced;
     std::string text;
   };
   Queries& queries() { return cluster_.member(cluster_.leader().value())->queries(); }

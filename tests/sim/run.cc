@@ -6,6 +6,7 @@
 #include "tests/sim/cold_admin.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/policy_admin.h"
+#include "tests/sim/stillness.h"
 
 #include <nlohmann/json.hpp>
 
@@ -47,6 +48,10 @@ void mixClasses(SimRandom& random, SimShape& shape) {
   shape.stores = static_cast<uint32_t>(random.between(3, 6));
   bool isHybrid = shape.stores >= 2U * shape.replicas - 1 && random.chance(50);
   shape.storesPerHost = isHybrid ? 2 : 1;
+}
+
+uint32_t zonesOf(uint64_t seed) {
+  return seed % 13 < 3 ? 2 : seed % 13 < 5 ? 3 : 0;
 }
 
 std::string classesOf(const SimShape& shape, const PolicyAdmin* admin) {
@@ -108,7 +113,9 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
   for (auto& problem : problems) journal.fail("fsck: " + problem);
   if (stopIf()) return;
 
-  if (cluster.shape().delaysNames) cluster.pass(3000);  // by then names are on the disk unasked
+  // By then names are on the disk unasked, too.
+  auto restless = restlessness(cluster, plan.target == Faults::Target::kEverything ? 10'000 : 3000);
+  if (!restless.empty()) return journal.fail(restless);
   work.beforePowerCut();
   journal.note("power cut of every machine");
   cluster.expectEnds(false);
@@ -147,12 +154,13 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
     work = withDurabilityCheck(cluster, journal, admin.get(), kj::mv(work));
     Faults faults(cluster, *work, journal, plan.target);
     if (admin && admin->usesSingleReplicas()) faults.expectSingleReplicas();
-    result.about = std::string(plan.model ? "model" : "shared") + ", " + std::to_string(shape.nameservers) +
-                   " name servers, " + std::to_string(shape.stores) +
-                   " stores, " + std::to_string(shape.replicas) + " copies, " +
-                   std::to_string(shape.clients) + " clients, blocks of " +
+    result.about = std::string(plan.model ? "model" : "shared") + ", " +
+                   std::to_string(shape.nameservers) + " name servers, " +
+                   std::to_string(shape.stores) + " stores, " + std::to_string(shape.replicas) +
+                   " copies, " + std::to_string(shape.clients) + " clients, blocks of " +
                    std::to_string(shape.blockBytes) + (shape.delaysNames ? ", names delayed" : "") +
-                   classesOf(shape, admin.get()) + "; " + faults.kinds();
+                   ", " + std::to_string(shape.zones) + " zones" + classesOf(shape, admin.get()) +
+                   "; " + faults.kinds();
     auto cold = plan.isCold ? std::make_unique<ColdAdmin>(cluster, journal, seed) : nullptr;
     history(cluster, *work, journal, faults, admin.get(), cold.get(), plan, result);
     if (cold) result.encodings = cold->encodings();
@@ -165,6 +173,7 @@ RunResult runPlan(uint64_t seed, const RunPlan& plan) {
   }
   KJ_IF_MAYBE(e, failure) journal.fail(kj::str("thrown: ", *e).cStr());
   for (auto& violation : cluster.lastCopies.violations()) journal.fail(violation);
+  if (!cluster.tolerance.violation().empty()) journal.fail(cluster.tolerance.violation());
   for (auto& end : cluster.unexpectedEnds) journal.fail(end);
   result.failures = journal.failures();
   result.lines = journal.lines();
@@ -202,6 +211,7 @@ RunResult runSeed(uint64_t seed, uint32_t nameservers) {
   plan.model = random.chance(50);
   plan.rageMs = random.between(20'000, 60'000);
   if (hasClasses(seed)) mixClasses(random, plan.shape);
+  if (!hasClasses(seed)) plan.shape.zones = zonesOf(seed);
   return runPlan(seed, plan);
 }
 
@@ -215,6 +225,7 @@ RunResult runColdSeed(uint64_t seed, uint32_t nameservers) {
   plan.shape.stores = static_cast<uint32_t>(random.between(3, random.chance(70) ? 4 : 6));
   if (plan.shape.stores >= 2U * plan.shape.replicas && random.chance(50))
     plan.shape.classes = {StorageClass::SSD, StorageClass::HDD};
+  plan.shape.zones = zonesOf(seed);
   return runPlan(seed, plan);
 }
 

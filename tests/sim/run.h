@@ -28,6 +28,10 @@ RunResult runColdSeed(uint64_t seed, uint32_t nameservers = 0);
 // The same on three to six stores, whose blocks keep changing between replicas and fragments (Z).
 // Its only policy is that. 0: three for every fifth seed, else one.
 
+RunResult runPlacementSeed(uint64_t seed, uint32_t nameservers = 0);
+// Small, unequal and nearly full disks, in zones. Users are idle, while disks die, stores are drained or added, and codes change.
+// One name server.
+
 RunResult runGroupSeed(uint64_t seed, uint32_t nameservers = 0);
 // A short run on the smallest cluster, with twice the rate of faults in the group of name servers and none in the stores.
 // 0: five for every third seed, else three.

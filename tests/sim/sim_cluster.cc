@@ -55,6 +55,11 @@ StorageClass SimCluster::classOf(uint32_t store) const {
   return shape_.classes.empty() ? StorageClass::ANY : shape_.classes[store % shape_.classes.size()];
 }
 
+std::string SimCluster::zoneOf(uint32_t store) const {
+  if (shape_.zones == 0) return "";
+  return "zone" + std::to_string(store / shape_.storesPerHost % shape_.zones + 1);
+}
+
 void SimCluster::sizeDisk(uint32_t store) {
   bool ownSize = classOf(store) == StorageClass::SSD && shape_.ssdDiskBytes != 0;
   machineOf(storeName(store)).disk.setCapacity(ownSize ? shape_.ssdDiskBytes : shape_.storeDiskBytes);
@@ -236,6 +241,7 @@ void SimCluster::startStore(uint32_t i) {
   StorageOptions o;
   o.name = storeName(i);
   o.host = hostOf(i);
+  o.zone = zoneOf(i);
   o.storageClass = classOf(i);
   o.listen = {storeName(i) + ":7401"};
   o.nameserver = {nameAddress(i % shape_.nameservers)};
@@ -423,6 +429,7 @@ void SimCluster::pass(uint64_t ms) {
     world.pass(slice);
     ms -= slice;
     tend();
+    if (shape_.watchesLastCopies) tolerance.sample();
   }
 }
 

@@ -14,6 +14,7 @@
 #include "tests/sim/kernel_model.h"
 #include "tests/sim/last_copy_oracle.h"
 #include "tests/sim/sim_operator.h"
+#include "tests/sim/tolerance_oracle.h"
 #include "tests/sim/world/world.h"
 
 #include <deque>
@@ -44,7 +45,8 @@ struct SimShape {
   uint32_t storesPerHost = 1;  // consecutive ones report the same host, but fail on their own
   uint64_t ssdDiskBytes = 0;   // 0: storeDiskBytes
   uint64_t resumeAfterMs = ClusterOptions().resumeAfterMs;
-  bool watchesLastCopies = false;
+  bool watchesLastCopies = false;  // and what failures the data survives
+  uint32_t zones = 0;              // of each host in turn; 0: stores name none
 };
 
 struct PlacedBlock {
@@ -125,6 +127,7 @@ class SimCluster {
   const SimShape& shape() const { return shape_; }
   std::string storeName(uint32_t i) const { return "store" + std::to_string(i + 1); }
   std::string hostOf(uint32_t store) const { return storeName(store - store % shape_.storesPerHost); }
+  std::string zoneOf(uint32_t store) const;    // empty: it names none
   StorageClass classOf(uint32_t store) const;  // as it reports it
   std::string clientName(uint32_t i) const { return "client" + std::to_string(i + 1); }
   std::vector<std::string> servers() const;
@@ -162,6 +165,7 @@ class SimCluster {
   SimWorld world;
   SimOperator commands{*this};
   LastCopyOracle lastCopies{*this};  // if the shape asks for it
+  ToleranceOracle tolerance{*this};  // likewise
 
  private:
   template <typename S> struct Daemon {

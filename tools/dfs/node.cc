@@ -127,8 +127,11 @@ void addNode(Tool& tool) {
     return addClusterOptions(tool, verb, true);
   };
   add("class", "Correct the class of a store", Order::SET_CLASS, Order::SET_CLASS);
-  add("drain", "Move all data off a store while it stays online", Order::DRAIN, Order::CANCEL_DRAIN)
-      ->add_flag("--cancel", asked->back, "Cancel the drain");
+  auto drain = add("drain", "Move all data off a store while it stays online", Order::DRAIN,
+                   Order::CANCEL_DRAIN);
+  drain->add_flag("--cancel", asked->back, "Cancel the drain");
+  drain->add_flag("--force", asked->force,
+                  "Let it fill the other stores, even if history expires early");
   add("remove", "Permanently remove a store from the cluster", Order::REMOVE, Order::REMOVE)
       ->add_flag("--force", asked->force,
                  "Remove it even if it holds a last replica, which is then lost");

@@ -147,7 +147,7 @@ void printCold(const View& view, const ChainInfo& chain, ErasureCode code) {
   }
 }
 
-Json blockJson(const View& view, const FileBlock& row, StoragePolicy policy) {
+Json blockJson(const View& view, const FileBlock& row, const PlacementRule& rule) {
   auto id = row.id;
   Json block = {{"index", row.index},
                 {"block", id.value},
@@ -159,7 +159,7 @@ Json blockJson(const View& view, const FileBlock& row, StoragePolicy policy) {
     block["pool"] = placementJson(chain->pool.storageClass, chain->pool.replicas, "any");
     if (!row.code) block["mayBeCold"] = true;
     if (row.code && *row.code) block["cold"] = coldJson(view, *chain, *row.code);
-    block["misplaced"] = !policy.accepts(chain->pool);
+    block["misplaced"] = !rule.isMetBy(chain->pool, row.bytes);
     for (auto& m : chain->members) {
       auto node = view.node(m.node);
       block["copies"].push_back({{"store", node == nullptr ? "?" : node->name},
@@ -171,7 +171,7 @@ Json blockJson(const View& view, const FileBlock& row, StoragePolicy policy) {
   return block;
 }
 
-void printBlock(const View& view, const FileBlock& block, StoragePolicy policy) {
+void printBlock(const View& view, const FileBlock& block, const PlacementRule& rule) {
   std::cout << "  block " << block.index << "  id " << block.id.value << "  " << block.bytes
             << " bytes  chain " << block.id.chain().value;
   if (auto chain = view.chain(block.id.chain())) {
@@ -186,7 +186,7 @@ void printBlock(const View& view, const FileBlock& block, StoragePolicy policy) 
       if (node != nullptr && node->storageClass != StorageClass::ANY)
         std::cout << " " << className(node->storageClass);
     }
-    if (!policy.accepts(pool)) std::cout << "  MISPLACED";
+    if (!rule.isMetBy(pool, block.bytes)) std::cout << "  MISPLACED";
     if (!block.code) std::cout << "  (may be cold)";
     if (block.code && *block.code) printCold(view, *chain, *block.code);
   }
@@ -199,7 +199,7 @@ int run(const Where& where, bool json) {
   if (ino == kNone) failUnknown(where.path, "there is no " + where.path);
   auto view = cluster.viewWithStripes();
   std::vector<FileBlock> blocks;
-  StoragePolicy policy;
+  PlacementRule rule;
   uint64_t next = 0;
   for (bool atEnd = false; !atEnd;) {
     auto request = cluster.admin().rowsRequest();
@@ -211,7 +211,8 @@ int run(const Where& where, bool json) {
       failUnknown(where.path, "the name server does not know " + where.path + " (yet); `sync` it");
     }
     KJ_REQUIRE(answer.getErr() == Errno::OK, "the name server does not know this inode", ino);
-    if (next == 0) policy = fromWire(answer.getPolicy());
+    if (next == 0)
+      rule = {fromWire(answer.getPolicy()), view.clusterReplicas(), answer.getColdAboveBytes()};
     for (auto row : answer.getRows()) {
       blocks.push_back({row.getIndex(), BlockId(row.getBlock()), row.getEnd()});
       next = row.getIndex() + 1;
@@ -222,16 +223,16 @@ int run(const Where& where, bool json) {
   for (auto& block : blocks) block.code = askCode(cluster, view, block.id, silent);
   if (json) {
     auto list = Json::array();
-    for (auto& block : blocks) list.push_back(blockJson(view, block, policy));
+    for (auto& block : blocks) list.push_back(blockJson(view, block, rule));
     Json all = {{"schema", 1}, {"path", where.path}, {"inode", ino}, {"blocks", list}};
-    all["policy"] = placementJson(policy.storageClass, policy.replicas, "auto");
+    all["policy"] = placementJson(rule.policy.storageClass, rule.policy.replicas, "auto");
     std::cout << dumped(all) << "\n";
     return kExitOk;
   }
   std::cout << shown(where.path) << ": inode " << ino << ", "
             << counted(blocks.size(), "block", "blocks") << "\n";
-  std::cout << "  policy: " << describePolicy(policy) << "\n";
-  for (auto& block : blocks) printBlock(view, block, policy);
+  std::cout << "  policy: " << describePolicy(rule.policy) << "\n";
+  for (auto& block : blocks) printBlock(view, block, rule);
   return kExitOk;
 }
 

@@ -35,13 +35,17 @@ std::string coldLimitsText(const PolicyPlan& plan) {
 
 Tolerance::Tolerance(const PolicyOutlook& replicas, const ColdOutlook& cold)
     : disks(cold.code ? cold.diskFailures : replicas.diskFailures),
-      hosts(cold.code ? cold.hostFailures : replicas.hostFailures) {}
+      hosts(cold.code ? cold.hostFailures : replicas.hostFailures),
+      zones(cold.code ? cold.zoneFailures : replicas.zoneFailures),
+      hasZones(replicas.hasZones) {}
 
 std::string Tolerance::text() const {
   if (disks == 0) return "no failure: a lost disk loses files";
   auto loss = "the loss of " + counted(disks, "disk", "disks");
   if (hosts == 0) return loss + ", but not of a machine";
-  return loss + " or " + counted(hosts, "machine", "machines");
+  loss += " or " + counted(hosts, "machine", "machines");
+  if (!hasZones) return loss;
+  return loss + (zones == 0 ? ", but not of a zone" : " or " + counted(zones, "zone", "zones"));
 }
 
 std::string coldOutlookText(const PolicyPlan& plan) {
@@ -82,6 +86,7 @@ void addColdOutlook(const PolicyPlan& plan, JsonRecord& record) {
   record.number("coldSpaceBytes", cold.bytes).number("coldSpaceBytesFree", cold.bytesFree);
   record.number("coldDiskFailures", cold.diskFailures)
       .number("coldHostFailures", cold.hostFailures);
+  if (plan.after.hasZones) record.number("coldZoneFailures", cold.zoneFailures);
   record.number("nameServerFailures", metadataFailures(plan));
   record.flag("canHeal", cold.canHeal).text("coldObstacle", cold.obstacle);
 }

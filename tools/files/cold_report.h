@@ -9,11 +9,18 @@
 namespace dfs {
 
 struct Tolerance {
-  uint8_t disks = 0, hosts = 0;  // that may be lost
+  uint8_t disks = 0, hosts = 0, zones = 0;  // that may be lost
+  bool hasZones = false;
 
-  explicit Tolerance(const PolicyOutlook& of) : disks(of.diskFailures), hosts(of.hostFailures) {}
+  explicit Tolerance(const PolicyOutlook& of)
+      : disks(of.diskFailures),
+        hosts(of.hostFailures),
+        zones(of.zoneFailures),
+        hasZones(of.hasZones) {}
   Tolerance(const PolicyOutlook& replicas, const ColdOutlook& cold);  // of unchanged data
-  bool isBelow(Tolerance other) const { return disks < other.disks || hosts < other.hosts; }
+  bool isBelow(Tolerance other) const {
+    return disks < other.disks || hosts < other.hosts || zones < other.zones;
+  }
   std::string text() const;  // "the loss of 2 disks or 1 machine"
 };
 

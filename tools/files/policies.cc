@@ -53,6 +53,7 @@ JsonRecord outlookRecord(const Operand& operand, const PolicyPlan& plan) {
   record.number("effectiveReplicas", outlook.replicas);
   record.number("bytes", outlook.bytes).number("bytesFree", outlook.bytesFree);
   record.number("diskFailures", outlook.diskFailures).number("hostFailures", outlook.hostFailures);
+  if (outlook.hasZones) record.number("zoneFailures", outlook.zoneFailures);
   addColdOutlook(plan, record);
   return record.text("obstacle", outlook.obstacle);
 }
@@ -118,12 +119,16 @@ Task<void> consentToLowering(Job& job, const FileOptions& options, Operand opera
   co_await askUser(job, options, warning + ". Go on?");
 }
 
-Task<uint64_t> unconvertedAtMost(Job& job, InodeId directory, DirectoryPolicy old,
-                                 StoragePolicy now, Operand operand) {
+Task<uint64_t> unconvertedAtMost(Job& job, InodeId directory, DirectoryPolicy old, PolicyPlan plan,
+                                 Operand operand) {
   // Only a walk or the leader's next scan knows exactly, and either may take long.
   auto usage = co_await unlessRefused(
       job, job.tree().vfs().quotas().usage(directory, Quotas::Freshness::COMMITTED), operand);
-  bool acceptsAsBefore = now.accepts({old.policy.storageClass, old.policy.replicas});
+  auto storageClass = plan.policy.storageClass;
+  bool acceptsAsBefore =
+      plan.after.replicas == plan.before.replicas &&
+      (storageClass == StorageClass::ANY ||
+       (storageClass == old.policy.storageClass && (!old.cold || plan.cold == old.cold)));
   if (!acceptsAsBefore || !old.isScanned) co_return usage.used.bytes;
   co_return std::min(usage.used.bytes, old.misplacedBytes);
 }
@@ -154,7 +159,7 @@ Task<void> changePolicy(Job& job, const FileOptions& options, Operand operand, b
       directory->ino, wanted, old.policy, job.tree().caller(), cold));
   explainColdRefusal(operand, cold.rule, err);
 
-  auto unconverted = co_await unconvertedAtMost(job, directory->ino, old, plan.policy, operand);
+  auto unconverted = co_await unconvertedAtMost(job, directory->ino, old, plan, operand);
   auto record = outlookRecord(operand, plan);
   record.number("unconvertedBytesMax", unconverted);
   auto text = job.paragraph() + outlookText(operand, plan);

@@ -73,7 +73,17 @@ Task<void> takeSnapshot(Job& job, const FileOptions& options, Operand operand) {
       job.tree().vfs().snapshots().create(directory->ino, options.snapshot, job.tree().caller()));
   explainNoSnapshot(operand, made.err());
   auto line = "created " + operand.below(std::string("/") + kSnapName + "/" + made->name).given;
-  co_await job.report(options.json, snapshotRecord(*made, operand), line);
+  auto record = snapshotRecord(*made, operand);
+  std::vector<std::string> suspended;
+  for (const auto& path : made->suspendedPaths)
+    suspended.push_back(operand.below("/" + path).given);
+  record.number("suspendedFiles", made->suspendedFiles).texts("suspendedPaths", suspended);
+  co_await job.report(options.json, record, line);
+  if (made->suspendedFiles == 0) co_return;
+  job.progress().say("warning: the snapshot lacks the latest writes to " +
+                     counted(made->suspendedFiles, "file", "files") +
+                     " whose stores are down, as after a crash (see `dfs status`)");
+  for (const auto& path : suspended) job.progress().say("  " + path);
 }
 
 Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand) {

@@ -1,8 +1,8 @@
 #include "tools/fsck/problems.h"
 
 #include "common/base/checksum.h"
-#include "common/cluster/conversion_floor.h"
 #include "common/cluster/moment.h"
+#include "common/cluster/space_rule.h"
 #include "tools/fsck/cold_blocks.h"
 #include "tools/rescue/changed_files.h"
 

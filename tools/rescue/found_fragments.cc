@@ -53,19 +53,40 @@ class ChunkRow {
     return nullptr;
   }
 
+  UnitSet salvage(uint8_t position, kj::ArrayPtr<kj::byte> chunk) {
+    // Unit by unit, where several fragments are damaged in this row. Returns the good units of `chunk`.
+    auto code = set_.manifest.code;
+    UnitSet good;
+    for (uint32_t at = 0; at < chunk.size(); at += kUnitBytes) {
+      std::map<uint8_t, FragmentData> units;
+      FragmentPieces pieces;
+      for (uint8_t other = 0; other < code.width(); ++other) {
+        units[other] = read(other, {offset_ + at, kUnitBytes});
+        if (units[other].size() != 0) pieces[other] = units[other];
+      }
+      if (!pieces.contains(position) && pieces.size() < code.data) continue;
+      if (!pieces.contains(position)) units[position] = decodePiece(code, pieces, position);
+      std::ranges::copy(units[position], &chunk[at]);
+      good.set(at / kUnitBytes);
+    }
+    bool isWhole = good.count() * kUnitBytes == chunk.size();
+    return isWhole && !matchesChunks(set_.manifest, position, offset_, chunk) ? UnitSet() : good;
+  }
+
  private:
   Bytes stored(uint8_t position) {
-    if (!chunks_.contains(position)) chunks_[position] = read(position);
+    if (!chunks_.contains(position))
+      chunks_[position] = read(position, {offset_, set_.manifest.chunkBytes()});
     return chunks_[position];
   }
 
-  FragmentData read(uint8_t position) {
-    auto bytes = set_.manifest.chunkBytes();
+  FragmentData read(uint8_t position, BlockSpan span) {
     auto unreadable = [](kj::Exception&&) -> Outcome<BlockPiece> { return Errno::CORRUPT; };
     for (auto& one : set_.fragments) {
       if (one.position != position) continue;
-      auto piece = one.store->read(one.key, offset_, bytes).catch_(unreadable).wait(scope_);
-      if (piece.ok() && piece->data.size() == bytes) return kj::mv(piece->data);
+      auto piece =
+          one.store->read(one.key, span.offset, span.bytes).catch_(unreadable).wait(scope_);
+      if (piece.ok() && piece->data.size() == span.bytes) return kj::mv(piece->data);
     }
     return nullptr;
   }
@@ -84,11 +105,19 @@ DecodedBlock decodeFragments(const FragmentSet& set, kj::WaitScope& scope) {
   for (uint32_t offset = 0; offset < manifest.fragmentBytes(); offset += manifest.chunkBytes()) {
     ChunkRow row(set, offset, scope);
     for (uint32_t at = offset; at < manifest.length; at += manifest.fragmentBytes()) {
-      auto chunk = row.verified(at / manifest.fragmentBytes());
-      if (chunk.size() == 0) continue;
+      auto position = at / manifest.fragmentBytes();
       auto bytes = std::min(manifest.chunkBytes(), manifest.length - at);
-      std::copy_n(chunk.begin(), bytes, block.bytes.begin() + at);
-      block.good |= unitsTouchedBy({at, bytes});
+      auto good = unitsTouchedBy({at, bytes});
+      auto chunk = row.verified(position);
+      if (chunk.size() == 0) {
+        chunk = kj::heapArray<kj::byte>(manifest.chunkBytes());
+        good &= row.salvage(position, chunk) << at / kUnitBytes;
+      }
+      for (auto run : runsOf(good)) {
+        auto from = run.span().offset, end = std::min(run.span().end(), manifest.length);
+        std::copy_n(&chunk[from - at], end - from, block.bytes.begin() + from);
+      }
+      block.good |= good;
     }
   }
   return block;

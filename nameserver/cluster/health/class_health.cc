@@ -45,7 +45,7 @@ void mismatchedChains(std::vector<HealthSentence>& all, const HealthFacts& f, St
 
 void fullClass(std::vector<HealthSentence>& all, const HealthFacts& f, StorageClass storageClass) {
   auto space = classSpace(f.view, f.registry, f.pools, storageClass);
-  if (space.bytesFree >= space.bytes / kSpillShare) return;
+  if (space.bytesFree >= space.bytes / kBackgroundShare) return;
   std::string name = className(storageClass);
   all.push_back(
       {false, "CLASS_FULL",

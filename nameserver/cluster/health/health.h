@@ -27,11 +27,11 @@ void outageHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 
 void stripeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STRIPES_UNAVAILABLE, COLD_BLOCKS_LOST, MANIFESTS_RECOVERING, STRIPES_DEGRADED, STRIPES_UNCHECKED,
-// FRAGMENTS_TOGETHER, FRAGMENTS_BAD.
+// FRAGMENTS_TOGETHER, FRAGMENTS_BAD; and the notice CODE_LACKS_ZONES.
 
 void upkeep(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STORE_IMPAIRED, STORES_APART, REPLICAS_TOGETHER, STORE_SLOW, CHAINS_SHORT, SCRUB_LATE, STORE_UNVERIFIED; STORE_DRAINING, a notice while it gets on; and the notices STORE_DRAINED, STORE_FILLING,
-// STORE_MAINTAINED, STORE_NEARLY_FULL, DATA_MOVING, SCRUB_RUNNING, BLOCKS_MENDED.
+// STORE_MAINTAINED, STORE_NEARLY_FULL, DATA_MOVING, REPAIR_TAKES_HISTORY, SCRUB_RUNNING, BLOCKS_MENDED.
 
 void classHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // The notices CLASSES_OFF, CLASS_MISMATCH and CLASS_FULL.

@@ -1,5 +1,6 @@
 // The sentences about what the cluster does to keep itself whole: moves, maintenance, scrub.
 
+#include "common/cluster/space_rule.h"
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "nameserver/cluster/health/health.h"
@@ -14,7 +15,6 @@ namespace {
 using Sentences = std::vector<HealthSentence>;
 
 constexpr int64_t kMendedToldSec = int64_t(7) * 86'400;
-constexpr uint64_t kNearlyFullShare = 10;  // less than one part of so many is free
 constexpr const char* kAllCopies = "no replica is deleted before its replacement is in service";
 
 HealthSentence notice(const char* code, std::string what, std::string effect, std::string doing,
@@ -141,7 +141,7 @@ void disk(Sentences& all, const HealthFacts& f, const NodeInfo& node, const Stor
                "check its disk on " + node.host + "; if more appear: dfs node drain " + node.name,
                scrub.mendedAtSec));
   }
-  if (!store.space.full() && store.space.free < store.space.total / kNearlyFullShare) {
+  if (!store.space.full() && store.space.free < store.space.total / kExpiryShare) {
     all.push_back(notice(
         "STORE_NEARLY_FULL",
         node.name + " has room for " + sizeText(static_cast<double>(store.space.usable())),
@@ -217,6 +217,24 @@ void replicasTogether(Sentences& all, const HealthFacts& f) {
   }
 }
 
+void spaceOfHistory(Sentences& all, const HealthFacts& f) {
+  constexpr uint64_t kToldMs = 86'400'000;
+  auto isSettingAside = [&f](auto& entry) {
+    const auto* store = f.registry.find(entry.first);
+    return store != nullptr && store->diskState.setAside.count != 0 &&
+           store->space.usable() < store->space.total / kBackgroundShare;
+  };
+  bool hasRepaired = f.moves.tookHistoryMs && f.registry.nowMs() < *f.moves.tookHistoryMs + kToldMs;
+  if (!hasRepaired && std::ranges::none_of(f.view.nodes, isSettingAside)) return;
+  all.push_back(notice("REPAIR_TAKES_HISTORY",
+                       hasRepaired
+                           ? "repair or a forced drain takes the space that is kept for history"
+                           : "set-aside versions take the space that is kept for history",
+                       "deleted files and old versions may expire early",
+                       "redundancy comes first; after a repair this notice stays for a day",
+                       "replace the lost store, add one, or remove files", 0));
+}
+
 void slowStores(Sentences& all, const HealthFacts& f) {
   auto msText = [](double ms) { return std::to_string(static_cast<uint64_t>(ms) + 1) + " ms"; };
   for (auto& [id, latency] : f.registry.latencies(f.view)) {
@@ -240,6 +258,7 @@ void upkeep(Sentences& all, const HealthFacts& f) {
   apart(all, f);
   replicasTogether(all, f);
   slowStores(all, f);
+  spaceOfHistory(all, f);
   auto drained = drainedStores(f.view);
   for (auto& [id, node] : f.view.nodes) {
     duty(all, f, node, drained.contains(id));

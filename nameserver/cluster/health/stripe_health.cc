@@ -76,6 +76,20 @@ void weakenedStripes(std::vector<HealthSentence>& all, const HealthFacts& f) {
                    "fragments move apart as far as stores elsewhere have room",
                    "if no data is moving, add a store on another host", 0});
   }
+  if (survey.inFewZones != 0) {
+    all.push_back(
+        {false, "FRAGMENTS_TOGETHER",
+         shareOfStripes(survey.inFewZones, f) + " have too many stores in one zone",
+         "their cold blocks survive the failure of fewer zones than `dfs policy show` says",
+         "fragments move apart as far as stores in other zones have room",
+         "if no data is moving, start or add a store in another zone", 0});
+  }
+  for (auto code : survey.withoutZoneTolerance) {
+    all.push_back({false, "CODE_LACKS_ZONES", "the zones are too few for the code " + code.text(),
+                   "the loss of a zone would lose its cold blocks, though not replicated ones",
+                   "fragments move apart once there are enough zones",
+                   "add stores in another zone, or choose a code with more parity", 0, true});
+  }
   if (survey.counts.badFragments != 0) {
     auto names = namesOfStores(f.view, [&](NodeId id) {
       auto store = f.registry.find(id);

@@ -91,6 +91,18 @@ uint64_t StripeCondition::bytesAt(NodeId node, uint8_t position) const {
   return 0;
 }
 
+std::vector<NodeId> StripeCondition::holders() const {
+  std::vector<NodeId> nodes;
+  Positions found;
+  for (const auto& m : members) {
+    bool isHolder = m.isTarget || (m.holds && !m.store->gone && !isComplete(m.position));
+    if (!isHolder || found[m.position]) continue;
+    found.set(m.position);
+    nodes.push_back(m.node);
+  }
+  return nodes;
+}
+
 bool StripeCondition::dependsOn(NodeId node) const {
   auto isNeeded = [this](auto& m) {
     return m.isTarget || (m.mayHold() && !isComplete(m.position));

@@ -38,6 +38,8 @@ struct StripeCondition {
   Positions degraded() const;  // some block lacks its fragment, or cannot reach it
   bool isUnavailable() const;  // until members return
   uint64_t bytesAt(NodeId node, uint8_t position) const;
+  std::vector<NodeId> holders()
+      const;  // of each listed position: its source, until the target is complete
   bool dependsOn(NodeId node) const;  // without that store, some block may not be decodable
 };
 

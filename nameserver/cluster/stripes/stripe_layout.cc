@@ -40,6 +40,27 @@ uint64_t bytesOfCode(const BytesByZoneAndHost& zones, size_t perZoneMax, Erasure
   return fits * code.data;
 }
 
+int zoneFailuresWith(const std::vector<size_t>& hostsByZone, size_t perZoneMax, ErasureCode code) {
+  // In the worst layout, which fills the largest zones first. -1: there is none.
+  std::vector<uint8_t> pieces;
+  size_t left = code.width();
+  for (auto hosts = hostsByZone.begin(); hosts != hostsByZone.end() && left != 0; ++hosts)
+    left -= pieces.emplace_back(std::min({*hosts, perZoneMax, left}));
+  return left == 0 ? failuresSurvived(pieces, code.data) : -1;
+}
+
+bool hasZonesInService(const View& view, const Spread& spread, const StoreSummaries& stores,
+                       const StripeLayout& layout, ErasureCode code) {
+  std::map<size_t, std::set<size_t>> zones;
+  for (const auto& [id, node] : view.nodes) {
+    if (!isLeaving(node) && !stores.at(id).gone && (code.data != 1 || node.isIn(StorageClass::HDD)))
+      zones[spread.zoneOf(id)].insert(hostIn(layout, spread, id));
+  }
+  size_t places = 0;
+  for (auto& [zone, hosts] : zones) places += std::min(hosts.size(), layout.perZoneMax);
+  return places >= code.width();
+}
+
 std::string olderStoreObstacle(const View& view, const StoreSummaries& stores, bool anyStripe) {
   for (auto& [id, node] : view.nodes) {
     auto& store = stores.at(id);
@@ -66,9 +87,26 @@ StripeLayout::StripeLayout(const View& view, const Spread& spread, ErasureCode c
     if (!isLeaving(node) && node.isIn(storageClass))
       zones[spread.zoneOf(id)].insert(hostIn(*this, spread, id));
   }
-  size_t places = 0;
-  for (auto& [zone, its] : zones) places += std::min<size_t>(its.size(), code.parity);
-  perZoneMax = places >= code.width() ? code.parity : code.width();
+  std::vector<size_t> sizes;
+  sizes.reserve(zones.size());
+  for (auto& [zone, its] : zones) sizes.push_back(its.size());
+  std::ranges::sort(sizes, std::greater());
+  tolerance = {code.parity, isSingleHost ? uint8_t{0} : code.parity, 0};
+  perZoneMax = code.width();
+  for (size_t limit = code.width(); limit > 0; --limit) {
+    auto survived = zoneFailuresWith(sizes, limit, code);
+    if (survived <= tolerance.zones) continue;
+    tolerance.zones = static_cast<uint8_t>(survived);
+    perZoneMax = limit;
+  }
+}
+
+bool keepsZonePromise(const Spread& spread, const StripeLayout& layout, const Stripe& stripe) {
+  std::vector<NodeId> targets;
+  for (const auto& m : stripe.members) {
+    if (stripe.isTarget(m)) targets.push_back(m.node);
+  }
+  return spread.toleranceOf(targets, stripe.code.data).zones >= layout.tolerance.zones;
 }
 
 std::string stripeObstacle(const View& view, const Spread& spread, const StoreSummaries& stores,
@@ -82,6 +120,9 @@ std::string stripeObstacle(const View& view, const Spread& spread, const StoreSu
   auto inService = countHosts(view, spread, layout, [&](auto& node) {
     return !stores.at(node.id).gone && (!isPlain || node.isIn(StorageClass::HDD));
   });
+  if (inService >= code.width() && !hasZonesInService(view, spread, stores, layout, code))
+    return "too few zones are in service to keep its fragments apart: start the stores that are "
+           "down";
   if (inService >= code.width()) return olderStoreObstacle(view, stores, !inUse.empty());
   std::string needed = isPlain ? "hdd stores" : "stores";
   needed = layout.isSingleHost ? std::to_string(code.width()) + " " + needed
@@ -116,8 +157,7 @@ StripeOutlook stripeOutlookOf(const View& view, const StoreRegistry& registry,
   auto isKept = [&](auto& node) { return !stores.at(node.id).lost; };
   return {.bytes = bytesOfCode(total, layout.perZoneMax, code),
           .bytesFree = bytesOfCode(free, layout.perZoneMax, code),
-          .diskFailures = code.parity,
-          .hostFailures = layout.isSingleHost ? uint8_t(0) : code.parity,
+          .tolerance = layout.tolerance,
           .canHeal = code.parity != 0 && countHosts(view, spread, layout, isKept) > code.width(),
           .obstacle = stripeObstacle(view, spread, stores, inUse, code)};
 }

@@ -17,8 +17,12 @@ struct StripeLayout {
   size_t hosts = 0;
   StorageClass storageClass =
       StorageClass::ANY;  // HDD if enough hosts have one, or for plain copies
-  size_t perZoneMax = 0;  // positions; all of them if the zones are too few
+  FailureTolerance tolerance = {};  // the most that these allow: the promise
+  size_t perZoneMax = 0;            // positions: the most that keep it
 };
+
+bool keepsZonePromise(const Spread& spread, const StripeLayout& layout, const Stripe& stripe);
+// By its targets. Nothing is encoded into a stripe that does not.
 
 std::string stripeObstacle(const View& view, const Spread& spread, const StoreSummaries& stores,
                            const std::set<ErasureCode>& inUse, ErasureCode code);

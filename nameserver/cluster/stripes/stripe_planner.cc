@@ -95,6 +95,7 @@ class StripePlanner {
       plan_.survey.together +=
           !s.state.isEmpty && !layout.isSingleHost &&
           stores_.hostsOf(stripe) < std::min(layout.hosts, s.state.listed.count());
+      if (!s.state.isEmpty && stores_.spread().hasZones()) surveyZones(s);
       auto effect = followReport(s.next, s.state);
       s.needsEpoch = effect.needsEpoch;
       plan_.recoversManifests = plan_.recoversManifests || effect.recoversManifests;
@@ -106,6 +107,25 @@ class StripePlanner {
         byRedundancy_.emplace(stripe.code.parity - static_cast<int>(s.state.degraded().count()),
                               &s);
     }
+  }
+
+  void surveyZones(const PlannedStripe& s) {
+    auto code = s.next.code;
+    const auto& spread = stores_.spread();
+    auto promised = stores_.layout(code).tolerance.zones;
+    auto holders = s.state.holders();
+    plan_.survey.inFewZones +=
+        holders.size() == code.width() && spread.toleranceOf(holders, code.data).zones < promised;
+    if (promised != 0 || plan_.survey.withoutZoneTolerance.contains(code)) return;
+    std::vector<NodeId> replicas(s.chain.members.size());
+    std::ranges::transform(s.chain.members, replicas.begin(), &ChainMember::node);
+    if (replicas.size() == s.chain.replicas && spread.toleranceOf(replicas, 1).zones != 0)
+      plan_.survey.withoutZoneTolerance.insert(code);
+  }
+
+  bool keepsZonePromise(const PlannedStripe& s) {
+    return !stores_.spread().hasZones() ||
+           dfs::keepsZonePromise(stores_.spread(), stores_.layout(s.next.code), s.next);
   }
 
   void countResyncs(const ChainInfo& chain) {
@@ -145,7 +165,7 @@ class StripePlanner {
   void openOrClose(PlannedStripe& s) {
     // Closing voids the report that showed it empty, so it stays closed until the next one.
     bool mayBeEmpty = s.state.isEmpty || (s.next.isClosed && !s.state.isChecked());
-    bool isUseless = mayBeEmpty && !keepsAllTargets(s);
+    bool isUseless = mayBeEmpty && (!keepsAllTargets(s) || !keepsZonePromise(s));
     if (wishes_.wanted.contains(s.id()) && !isUseless) {
       s.next.isClosed = false;
     } else if (isProvenEmpty(s.state) && (wishes_.areComplete || isUseless || s.next.isClosed)) {
@@ -198,7 +218,11 @@ class StripePlanner {
     auto& store = stores_.at(to);
     store.places += 1;
     store.fragmentChange += static_cast<int64_t>(s.state.bytesAt(to, slot.position));
+    auto missing = slot.missingAt(store);
+    if (!plan_.healing.takesHistory && slot.claimOn(store) == SpaceClaim::URGENT)
+      plan_.healing.takesHistory = stores_.budget().shortensClass(to, missing);
     expect(s, slot.position, store);
+    stores_.budget().taken(to, missing);
     makeTarget(s.next, to, slot.position);
     s.moved.set(slot.position);
   }
@@ -213,7 +237,9 @@ class StripePlanner {
                                           : s.state.withSources[slot.position];
     if (!target.summary.alive || !isUnfilled) return false;
     auto apart = target.summary.apart.find(s.chain.head().orDefault(NodeId()));
-    return (target.isFull() && slot.missingAt(target) != 0) ||
+    bool refuses = target.isFull() || (slot.stores.budget().isBelowFloor(target.id) &&
+                                       slot.claimOn(target) != SpaceClaim::URGENT);
+    return (refuses && slot.missingAt(target) != 0) ||
            (apart != target.summary.apart.end() && apart->second);
   }
 
@@ -252,7 +278,8 @@ class StripePlanner {
     });
     if (choice.store == nullptr) {
       s.waiting[slot.position] = choice.why;
-    } else if (yields || choice.store->isBusy(isUrgent) ||
+    } else if (yields ||
+               (choice.store->isBusy(isUrgent) && wishes_.horizon == Horizon::NEXT_STEP) ||
                s.next.members.size() >= kPlannedMembersMax) {
       s.waiting[slot.position] = Obstacle::NONE;
     } else {

@@ -21,6 +21,7 @@ struct StripeWishes {
   std::set<StripeId> wanted = {};
   bool areComplete = true;  // false: a new leader may not have heard of all yet
   uint64_t round = 0;       // differs from plan to plan
+  Horizon horizon = Horizon::NEXT_STEP;
 };
 
 struct StripePlan {

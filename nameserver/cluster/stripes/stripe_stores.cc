@@ -13,7 +13,7 @@ bool mayTakeWithoutNeed(const StripeStores::Slot& slot, const StripeStore& store
 template <typename Cost> auto rankIn(const StripeStores::Slot& slot, Cost cost) {
   return [&slot, cost](const StripeStore& store) {
     auto price = cost(store);
-    if (price && slot.obstacleTo(store) == Obstacle::FEW_HOSTS) price.reset();
+    if (price && slot.collidesWith(store)) price.reset();
     return price ? std::optional(std::pair(slot.flaws(store), *price)) : std::nullopt;
   };
 }
@@ -36,21 +36,40 @@ StripeStores::Flaws StripeStores::Slot::flaws(const StripeStore& store) const {
           layout.storageClass == StorageClass::HDD && !store.isHdd};
 }
 
-Obstacle StripeStores::Slot::obstacleTo(const StripeStore& store) const {
+SpaceClaim StripeStores::Slot::claimOn(const StripeStore& store) const {
+  return claimOfFragment(stores.view_, chain, stripe, {store.id, position},
+                         state.degraded()[position]);
+}
+
+bool StripeStores::Slot::collidesWith(const StripeStore& store) const {
   auto collides = [&](auto* other) {
     return other == &store || (other->host == store.host && !mayShareHost);
   };
-  if (!store.takes() || &store == target || std::ranges::any_of(otherTargets, collides) ||
-      std::ranges::any_of(otherSources, collides))
-    return Obstacle::FEW_HOSTS;
+  return !store.takes() || &store == target || std::ranges::any_of(otherTargets, collides) ||
+         std::ranges::any_of(otherSources, collides);
+}
+
+Obstacle StripeStores::Slot::obstacleTo(const StripeStore& store) const {
+  if (collidesWith(store)) return Obstacle::FEW_HOSTS;
   if (store.summary.apart.contains(chain.head().orDefault(NodeId()))) return Obstacle::APART;
   auto missing = missingAt(store);
-  bool fits = missing == 0 || store.summary.room >= store.comingBytes + missing + kBlockBytes;
-  return fits ? Obstacle::NONE : Obstacle::NO_ROOM;
+  if (missing == 0) return Obstacle::NONE;
+  if (store.summary.room < store.comingBytes + missing + kBlockBytes) return Obstacle::NO_ROOM;
+  bool hasClasses = chain.pool.storageClass != StorageClass::ANY;
+  bool isWithinClass =
+      target != nullptr && !target->leaves() && (!hasClasses || target->isHdd == store.isHdd);
+  auto claim = claimOn(store);
+  if (stores.budget_.admits({store.id, missing, claim, isWithinClass})) return Obstacle::NONE;
+  if (!hasClasses) return lackOfSpareRoom(StorageClass::ANY);
+  bool wantsHdd = store.isHdd != (claim == SpaceClaim::OTHER_CLASS);
+  return lackOfSpareRoom(wantsHdd ? StorageClass::HDD : StorageClass::SSD);
 }
 
 StripeStores::StripeStores(const View& view, const StoreSummaries& summaries, uint64_t round)
-    : view_(view), spread_(view), search_(round) {
+    : view_(view),
+      spread_(view),
+      budget_(view, summaries, [this](NodeId id) { return at(id).comingBytes; }),
+      search_(round) {
   for (auto& [id, node] : view.nodes) {
     StripeStore store{id,
                       summaries.at(id),
@@ -78,7 +97,7 @@ size_t StripeStores::hostsOf(const Stripe& stripe) {
 
 StripeStores::Slot StripeStores::slot(const ChainInfo& chain, const Stripe& stripe,
                                       const StripeCondition& state, uint8_t position) {
-  Slot slot{chain, state, position, layout(stripe.code)};
+  Slot slot{*this, chain, stripe, state, position, layout(stripe.code)};
   slot.otherTargets.reserve(stripe.code.width());
   for (auto& m : stripe.members) {
     auto& store = at(m.node);
@@ -104,7 +123,7 @@ template <typename Cost> StripeStores::Choice StripeStores::search(const Slot& s
   auto isFlawless = [&slot](const StripeStore& store) { return slot.flaws(store) == Flaws(); };
   auto choice =
       search_.search(all_, kj::mv(members), rankIn(slot, cost), checkIn(slot), isFlawless);
-  if (choice.why == Obstacle::NONE) choice.why = Obstacle::FEW_HOSTS;
+  if (choice.store == nullptr && choice.why == Obstacle::NONE) choice.why = Obstacle::FEW_HOSTS;
   return choice;
 }
 
@@ -112,20 +131,26 @@ const StripeStore* StripeStores::forNewStripe(const Slot& slot) {
   auto cost = [&](const StripeStore& store) -> StoreCost {
     if (slot.state.code.data == 1 && !store.isHdd) return std::nullopt;
     // A member of the chain gains more room by each conversion than its fragment takes.
-    bool isShort = store.isFull() || store.fill() > kNearlyFull;
+    bool isShort = store.isFull() || store.fill() > kNearlyFull || budget_.isBelowFloor(store.id);
     bool isOwn = slot.chain.stateOf(store.id) != nullptr;
     auto room = store.capacity * (1 - std::min(store.fill(), kNearlyFull));
     return {{isShort, isShort && !isOwn, static_cast<double>(store.places + 1) / room}};
   };
-  return search(slot, cost).store;
+  const auto* store = search(slot, cost).store;
+  return store != nullptr && slot.flaws(*store).exceedsZone == 0 ? store : nullptr;
 }
 
 StripeStores::Choice StripeStores::replacement(const Slot& slot) {
   bool isDegraded = slot.state.degraded()[slot.position];
-  return search(slot, [&](const StripeStore& store) -> StoreCost {
+  auto choice = search(slot, [&](const StripeStore& store) -> StoreCost {
     auto fill = store.fill(static_cast<double>(slot.state.bytes));
     return {{fill > kNearlyFull, store.isBusy(isDegraded), fill}};
   });
+  // Only a repair may give up the tolerance of a zone.
+  if (choice.store == nullptr || isDegraded || slot.target == nullptr ||
+      slot.flaws(*choice.store).exceedsZone <= slot.flaws(*slot.target).exceedsZone)
+    return choice;
+  return {nullptr, std::max(choice.why, Obstacle::SPREAD)};
 }
 
 void StripeStores::chooseTakers() {

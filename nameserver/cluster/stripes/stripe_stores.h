@@ -7,6 +7,7 @@
 //      dates from then and the hosts are still too few.
 
 #include "nameserver/cluster/candidate_search.h"
+#include "nameserver/cluster/space_budget.h"
 #include "nameserver/cluster/stripes/stripe_condition.h"
 #include "nameserver/cluster/stripes/stripe_layout.h"
 
@@ -47,7 +48,9 @@ class StripeStores {
   };
   struct Slot {
     // One position, amid the others of its stripe.
+    StripeStores& stores;
     const ChainInfo& chain;
+    const Stripe& stripe;
     const StripeCondition& state;
     uint8_t position;
     const StripeLayout& layout;
@@ -57,6 +60,8 @@ class StripeStores {
 
     uint64_t missingAt(const StripeStore& store) const;
     Flaws flaws(const StripeStore& store) const;
+    SpaceClaim claimOn(const StripeStore& store) const;
+    bool collidesWith(const StripeStore& store) const;  // by invariant 1 or 2, or it takes nothing
     Obstacle obstacleTo(const StripeStore& store) const;  // as its next target
   };
   using Choice = CandidateSearch<StripeStore>::Choice;
@@ -67,6 +72,7 @@ class StripeStores {
   StripeStore& at(NodeId node) { return byId_.at(node); }
   const std::vector<StripeStore*>& all() const { return all_; }
   const Spread& spread() const { return spread_; }
+  SpaceBudget& budget() { return budget_; }
   const StripeLayout& layout(ErasureCode code);
   size_t hostsOf(const Stripe& stripe);  // of its targets
   Slot slot(const ChainInfo& chain, const Stripe& stripe, const StripeCondition& state,
@@ -93,6 +99,7 @@ class StripeStores {
 
   const View& view_;
   const Spread spread_;
+  SpaceBudget budget_;
   std::unordered_map<NodeId, StripeStore> byId_;
   std::vector<StripeStore*> all_;
   std::map<ErasureCode, StripeLayout> layouts_;

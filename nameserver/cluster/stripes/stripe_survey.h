@@ -17,6 +17,8 @@ struct StripeSurvey {
   size_t unchecked = 0;      // and not known to be degraded
   size_t recovering = 0;     // their manifests
   size_t together = 0;       // on fewer hosts than they could be
+  size_t inFewZones = 0;     // they survive fewer failures of zones than their code promises
+  std::set<ErasureCode> withoutZoneTolerance;  // of chains whose replicas have some
   std::set<NodeId> awaited;  // members of unavailable stripes that are down
   std::set<ErasureCode> codes;
 

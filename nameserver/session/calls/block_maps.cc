@@ -35,6 +35,7 @@ Task<Errno> BlockMaps::rows(CallOrigin caller, Rpc::RowsParams::Reader params,
     auto store = queries_.store();
     toWire(meta::policyOf(store, ino), results.initPolicy());
     results.setBlockBytes(attr->blockBytes);
+    results.setColdAboveBytes(meta::coldAboveBytes(store, ino, clock_.wallTime().sec));
     co_return Errno::OK;
   }
   leases_.describeVersion(ino, results.initDataVersion());
@@ -45,6 +46,13 @@ Task<Errno> BlockMaps::rows(CallOrigin caller, Rpc::RowsParams::Reader params,
 
 Task<Errno> BlockMaps::acquire(CallOrigin caller, Rpc::AcquireParams::Reader params,
                                Rpc::AcquireResults::Builder results) {
+  auto err = co_await grantLease(caller, params, results);
+  if (err != Errno::OK) leases_.table().endReservation(InodeId(params.getIno()), caller.session);
+  co_return err;
+}
+
+Task<Errno> BlockMaps::grantLease(CallOrigin caller, Rpc::AcquireParams::Reader params,
+                                  Rpc::AcquireResults::Builder results) {
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
   co_await replicator_.confirm();

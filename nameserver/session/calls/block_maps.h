@@ -15,10 +15,11 @@ class BlockMaps {
  public:
   using Rpc = schema::Session;
 
-  BlockMaps(Queries& queries, Replicator& replicator, GracePeriod& grace, OrphanPins& pins,
-            LeaseService& leases, ClientCaches& caches, LeaseBarrier& barrier,
+  BlockMaps(Clock& clock, Queries& queries, Replicator& replicator, GracePeriod& grace,
+            OrphanPins& pins, LeaseService& leases, ClientCaches& caches, LeaseBarrier& barrier,
             SnapshotFence& snapshotFence, LeaseGrants& grants)
-      : queries_(queries),
+      : clock_(clock),
+        queries_(queries),
         replicator_(replicator),
         grace_(grace),
         pins_(pins),
@@ -35,11 +36,14 @@ class BlockMaps {
                       Rpc::AcquireResults::Builder results);
 
  private:
+  Task<Errno> grantLease(CallOrigin caller, Rpc::AcquireParams::Reader params,
+                         Rpc::AcquireResults::Builder results);
   Outcome<InodeAttr> regularFile(CallOrigin caller, InodeId ino);
   Errno checkSeal(CallOrigin caller, InodeId ino, bool relocates);
   Errno replyWithLease(CallOrigin caller, InodeId ino, bool relocates,
                        Rpc::AcquireResults::Builder results);
 
+  Clock& clock_;
   Queries& queries_;
   Replicator& replicator_;
   GracePeriod& grace_;

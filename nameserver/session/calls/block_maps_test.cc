@@ -15,7 +15,8 @@ struct BlockMapsAlone : GrantLayer {
   }
 
   SnapshotFence snapshotFence{env, queries, cluster, cluster};
-  BlockMaps maps{queries, replicator, grace, pins, leases, caches, barrier, snapshotFence, grants};
+  BlockMaps maps{env.clock, queries, replicator, grace,         pins,
+                 leases,    caches,  barrier,    snapshotFence, grants};
 };
 
 TEST(BlockMaps, AnAcquireWaitsForADrainThatBeganDuringItsRecall) {

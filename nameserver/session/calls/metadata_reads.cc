@@ -66,7 +66,7 @@ Errno MetadataReads::replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Re
 Task<bool> MetadataReads::replyWithReport(CallOrigin caller, InodeId ino,
                                           Rpc::GetattrResults::Builder results) {
   auto attr = queries_.getattr(ino);
-  if (!attr.ok() || attr->kind != schema::Kind::FILE || attr->size == 0) co_return false;
+  if (!attr.ok() || attr->kind != schema::Kind::FILE) co_return false;
   auto report = co_await reports_.ask(ino);
   if (!report) co_return false;
   co_await replicator_.confirm();
@@ -80,15 +80,30 @@ Task<bool> MetadataReads::replyWithReport(CallOrigin caller, InodeId ino,
   co_return true;
 }
 
+Task<kj::Own<LeaseTable::Hold>> MetadataReads::replyWithLateReport(
+    CallOrigin caller, InodeId ino, Rpc::GetattrResults::Builder results) {
+  for (bool replied = false; !replied;) {
+    co_await reports_.pause();
+    replied = co_await replyWithReport(caller, ino, results);
+  }
+  co_return kj::Own<LeaseTable::Hold>();
+}
+
 Task<Errno> MetadataReads::getattr(CallOrigin caller, Rpc::GetattrParams::Reader params,
                                    Rpc::GetattrResults::Builder results) {
   InodeId ino(params.getIno()), below(params.getBelow());
   co_await grace_.admit(caller);
-  if (params.getTakesReport() && !below && leases_.heldByOther(ino, caller.session)) {
+  bool takesReport = params.getTakesReport() && !below && leases_.heldByOther(ino, caller.session);
+  // The writer of an empty file has usually changed its size.
+  if (auto saved = takesReport ? queries_.getattr(ino) : Errno::NOT_SUP;
+      saved.ok() && saved->size != 0) {
     bool replied = co_await replyWithReport(caller, ino, results);
     if (replied) co_return Errno::OK;
   }
-  auto hold = co_await leases_.use(ino, caller.session);
+  auto recalled = leases_.use(ino, caller.session);
+  if (takesReport) recalled = recalled.exclusiveJoin(replyWithLateReport(caller, ino, results));
+  auto hold = co_await kj::mv(recalled);
+  if (hold.get() == nullptr) co_return Errno::OK;
   co_await confirmQuery(replicator_, params);
   if (auto err = mayRead(caller, ino, Aspect::ATTRIBUTES); err != Errno::OK) co_return err;
   auto attr = queries_.getattr(ino);

@@ -50,6 +50,9 @@ class MetadataReads {
   // STALE (G4). BUSY: it is in a mirror that is being updated.
   Task<bool> replyWithReport(CallOrigin caller, InodeId ino, Rpc::GetattrResults::Builder results);
   // False: the lease has to be recalled (G15).
+  Task<kj::Own<LeaseTable::Hold>> replyWithLateReport(CallOrigin caller, InodeId ino,
+                                                      Rpc::GetattrResults::Builder results);
+  // Asks until it succeeds, beside a recall that may never end (G17). Yields null.
   Errno replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Reader params,
                    Rpc::LookupResults::Builder results);
 

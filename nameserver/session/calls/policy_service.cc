@@ -39,7 +39,8 @@ ColdOutlook PolicyService::coldOutlook(ColdRule rule, uint8_t replicas) {
   if (!rule) return {};
   auto code = rule.codeFor(replicas);
   auto of = stripes_.stripeOutlook(code);
-  return {code, of.bytes, of.bytesFree, of.diskFailures, of.hostFailures, of.canHeal, of.obstacle};
+  return {code,       of.bytes,    of.bytesFree,      of.tolerance.disks, of.tolerance.hosts,
+          of.canHeal, of.obstacle, of.tolerance.zones};
 }
 
 bool PolicyService::canMeet(InodeId directory, StoragePolicy policy, ColdRule cold) {
@@ -221,6 +222,13 @@ PolicySummary PolicyService::summary(size_t listedMax) {
 }
 
 void PolicyService::addHealth(std::vector<HealthSentence>& all) {
+  if (auto cold = cold_.total(); !cold.obstacle.empty()) {
+    all.push_back({false, "CONVERSION_HELD_UP",
+                   sizeText(static_cast<double>(cold.counts.dueBytes())) +
+                       " of data waits to change its form",
+                   "it keeps its replicas or its code",
+                   "it continues by itself when the cause is gone", cold.obstacle, 0, true});
+  }
   if (audit_.counts().empty()) return;
   auto worst = summary(kDirectoriesNamedMax);
   bool isWeak = worst.misplaced.underReplicatedBytes != 0;

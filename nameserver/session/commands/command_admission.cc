@@ -49,7 +49,10 @@ Task<void> CommandAdmission::acquireNeeds(SessionId id, schema::Command::Reader 
     auto missing = std::find_if(needs.free.begin(), needs.free.end(),
                                 [&pending](InodeId ino) { return !pending.holds.contains(ino); });
     if (missing != needs.free.end()) {
-      auto hold = co_await leases_.table().use(*missing, id);
+      auto& table = leases_.table();
+      auto wanted =
+          command.getDo().isUnlink() ? table.useEvenIfStuck(*missing, id) : table.use(*missing, id);
+      auto hold = co_await kj::mv(wanted);
       pending.holds[*missing] = kj::mv(hold);
       continue;
     }

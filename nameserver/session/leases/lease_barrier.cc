@@ -92,6 +92,16 @@ std::set<SessionId> LeaseBarrier::holdersIn(InodeId top) {
   return holders;
 }
 
+std::vector<InodeId> LeaseBarrier::suspendedIn(InodeId top) {
+  std::vector<InodeId> files;
+  TreeMembers tree(queries_, top);
+  for (auto [ino, session] : leases_.suspended()) {
+    auto attr = queries_.getattr(ino);
+    if (attr.ok() && attr->nlink != 0 && tree.contains(ino)) files.push_back(ino);
+  }
+  return files;
+}
+
 kj::Promise<void> LeaseBarrier::recallDirectories(InodeId top, SessionId except) {
   if (leases_.heldCount(except) == leases_.size()) return kj::READY_NOW;
   // Whichever is smaller, so that `chmod -R` does not go through all leases for each directory.
@@ -101,16 +111,18 @@ kj::Promise<void> LeaseBarrier::recallDirectories(InodeId top, SessionId except)
     auto attr = queries_.getattr(ino);
     return leases_.holder(ino) == except || !attr.ok() || attr->kind != schema::Kind::DIRECTORY;
   });
-  return recall(kj::mv(held));
+  return recall(kj::mv(held), false);
 }
 
-Task<void> LeaseBarrier::recall(std::vector<InodeId> inos) {
+Task<void> LeaseBarrier::recall(std::vector<InodeId> inos, bool evenIfStuck) {
   // The newest first, where programs are at work.
   while (!inos.empty()) {
     kj::Vector<kj::Promise<void>> returned;
     for (; !inos.empty() && returned.size() < kRecallsAtOnce; inos.pop_back()) {
       if (!leases_.holder(inos.back())) continue;
-      returned.add(leases_.use(inos.back(), SessionId()).ignoreResult().eagerlyEvaluate(nullptr));
+      auto hold = evenIfStuck ? leases_.useEvenIfStuck(inos.back(), SessionId())
+                              : leases_.use(inos.back(), SessionId());
+      returned.add(hold.ignoreResult().eagerlyEvaluate(nullptr));
     }
     co_await kj::joinPromises(returned.releaseAsArray());
   }
@@ -122,7 +134,7 @@ Task<void> LeaseBarrier::recallUntilFree(InodeId top, Closures& closures) {
     if (!closures.contains(top)) closures[top] = kj::heap<Closure>(*this, top);
     auto held = heldIn(top);
     if (held.empty()) co_return;
-    co_await recall(kj::mv(held));
+    co_await recall(kj::mv(held), true);
   }
 }
 
@@ -136,7 +148,7 @@ Task<bool> LeaseBarrier::drainWithBreaks(InodeId top, Closures& closures, uint64
     bool drained = co_await drain(top, closures, kj::min(closedMs, leftMs()));
     if (drained) co_return true;
     closures.clear();
-    bool answered = co_await endsWithin(leftMs(), recallAll(top));
+    bool answered = co_await endsWithin(leftMs(), recall(heldIn(top), true));
     if (!answered || leftMs() == 0) co_return false;
   }
 }

@@ -26,7 +26,7 @@ class LeaseBarrier {
   KJ_DISALLOW_COPY(LeaseBarrier);
 
   // A tree includes its top, which may also be a file. These two recall what is held now.
-  kj::Promise<void> recallAll(InodeId top) { return recall(heldIn(top)); }
+  kj::Promise<void> recallAll(InodeId top) { return recall(heldIn(top), false); }
   kj::Promise<void> recallDirectories(InodeId top, SessionId except);
   // Their holders may have removals that they have not sent yet (D3).
 
@@ -51,6 +51,8 @@ class LeaseBarrier {
   // BUSY: the tree did not drain. It goes on if the promise is dropped.
 
   std::set<SessionId> holdersIn(InodeId top);
+  std::vector<InodeId> suspendedIn(
+      InodeId top);  // files with writes that a drain did not get (G17)
 
   // --- for those who grant leases
   bool blocks(InodeId ino);
@@ -63,7 +65,7 @@ class LeaseBarrier {
 
  private:
   std::vector<InodeId> heldIn(InodeId top);
-  Task<void> recall(std::vector<InodeId> inos);
+  Task<void> recall(std::vector<InodeId> inos, bool evenIfStuck);
   Task<void> recallUntilFree(InodeId top, Closures& closures);
   Task<bool> drainWithBreaks(InodeId top, Closures& closures, uint64_t untilMs);
   kj::Promise<bool> endsWithin(uint64_t patienceMs, kj::Promise<void> work);

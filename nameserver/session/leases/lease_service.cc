@@ -59,7 +59,7 @@ Errno LeaseService::release(CallOrigin caller, Rpc::ReleaseParams::Reader params
                             Rpc::ReleaseResults::Builder results) {
   // `pinned` is ignored: OrphanReaper asks before it frees anything (G4).
   for (auto one : params.getLeases()) {
-    table_.released(InodeId(one.getIno()), caller.session, one.getSequence());
+    table_.released(InodeId(one.getIno()), caller.session, one.getSequence(), one.getSuspended());
   }
   return Errno::OK;
 }
@@ -70,6 +70,7 @@ Errno LeaseService::releasing(CallOrigin caller, Rpc::ReleasingParams::Reader pa
   std::string waitsFor = params.getWaitsFor().cStr();
   if (waitsFor.size() > kWaitsForMax) waitsFor.resize(kWaitsForMax);
   table_.sign(InodeId(params.getIno()), caller.session, params.getSequence(), kj::mv(waitsFor));
+  results.setMaySuspend(table_.maySuspend(InodeId(params.getIno()), caller.session));
   return Errno::OK;
 }
 

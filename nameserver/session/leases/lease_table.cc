@@ -39,8 +39,9 @@ class LeaseTable::WaiterAdapter {
   // What a waiting promise owns: dropping the promise leaves the queue.
  public:
   WaiterAdapter(kj::PromiseFulfiller<kj::Own<Hold>>& done, LeaseTable& table, InodeId ino,
-                SessionId session, Kind kind)
+                SessionId session, Kind kind, bool evenIfStuck)
       : waiter_(table, ino, session, kind, done) {
+    waiter_.evenIfStuck = evenIfStuck;
     table.entries_[ino].waiters.push_back(&waiter_);
     table.pump(ino);
   }
@@ -53,16 +54,29 @@ kj::Promise<kj::Own<LeaseTable::Hold>> LeaseTable::use(InodeId ino, SessionId se
   return enqueue(ino, session, Kind::USE);
 }
 
+kj::Promise<kj::Own<LeaseTable::Hold>> LeaseTable::useEvenIfStuck(InodeId ino, SessionId session) {
+  auto place = wantedEvenIfStuck_.insert(ino);
+  return enqueue(ino, session, Kind::USE, true).attach(kj::defer([this, place]() {
+    wantedEvenIfStuck_.erase(place);
+  }));
+}
+
+bool LeaseTable::maySuspend(InodeId ino, SessionId session) const {
+  auto entry = entries_.find(ino);
+  return entry != entries_.end() && entry->second.holder == session &&
+         wantedEvenIfStuck_.contains(ino);
+}
+
 kj::Promise<kj::Own<LeaseTable::Hold>> LeaseTable::toGrant(InodeId ino, SessionId session) {
   return enqueue(ino, session, Kind::GRANT);
 }
 
 kj::Promise<kj::Own<LeaseTable::Hold>> LeaseTable::enqueue(InodeId ino, SessionId session,
-                                                           Kind kind) {
+                                                           Kind kind, bool evenIfStuck) {
   contention_.used(ino, session);
   auto& entry = entries_[ino];
   bool holds = session && entry.holder == session && kind == Kind::USE;
-  if (holds || (entry.waiters.empty() && !blocked(entry, session, kind))) {
+  if (holds || (entry.waiters.empty() && !blocked(entry, session, kind, evenIfStuck))) {
     if (kind == Kind::USE) {
       addUse(entry, session);
     } else {
@@ -70,7 +84,8 @@ kj::Promise<kj::Own<LeaseTable::Hold>> LeaseTable::enqueue(InodeId ino, SessionI
     }
     return kj::heap<Hold>(*this, ino, session, kind);
   }
-  return kj::newAdaptedPromise<kj::Own<Hold>, WaiterAdapter>(*this, ino, session, kind);
+  return kj::newAdaptedPromise<kj::Own<Hold>, WaiterAdapter>(*this, ino, session, kind,
+                                                             evenIfStuck);
 }
 
 void LeaseTable::addUse(Entry& entry, SessionId session) {
@@ -79,7 +94,8 @@ void LeaseTable::addUse(Entry& entry, SessionId session) {
   entry.uses += 1;
 }
 
-bool LeaseTable::blocked(const Entry& entry, SessionId session, Kind kind) {
+bool LeaseTable::blocked(const Entry& entry, SessionId session, Kind kind, bool evenIfStuck) {
+  if (entry.reservedFor && session && entry.reservedFor != session && !evenIfStuck) return true;
   if (entry.holder && entry.holder != session) return true;
   if (kind == Kind::USE) return entry.granting && entry.granting != session;
   return entry.granting || entry.uses > 0;
@@ -101,18 +117,19 @@ void LeaseTable::pump(InodeId ino) {
   auto& entry = found->second;
   while (!entry.waiters.empty()) {
     auto& first = *entry.waiters.front();
-    if (blocked(entry, first.session, first.kind)) {
+    if (blocked(entry, first.session, first.kind, first.evenIfStuck)) {
       if (entry.holder && entry.holder != first.session) wantRecall(ino, entry);
       break;
     }
     entry.waiters.pop_front();
     admit(entry, first);
   }
-  if (entry.holder) {
+  if (entry.holder || entry.reservedFor) {
     // The holder's own requests need not wait behind those that wait for it.
     for (auto i = entry.waiters.begin(); i != entry.waiters.end();) {
       auto& waiter = **i;
-      bool own = waiter.session == entry.holder && waiter.kind == Kind::USE;
+      bool own = entry.holder ? waiter.session == entry.holder && waiter.kind == Kind::USE
+                              : !blocked(entry, waiter.session, waiter.kind, waiter.evenIfStuck);
       if (!own) {
         ++i;
         continue;
@@ -121,7 +138,8 @@ void LeaseTable::pump(InodeId ino) {
       admit(entry, waiter);
     }
   }
-  if (!entry.holder && entry.uses == 0 && !entry.granting && entry.waiters.empty()) {
+  if (!entry.holder && !entry.reservedFor && entry.uses == 0 && !entry.granting &&
+      entry.waiters.empty()) {
     entries_.erase(found);
   }
 }
@@ -153,6 +171,7 @@ LeaseTable::Entry* LeaseTable::heldExactly(InodeId ino, SessionId session, uint6
 
 void LeaseTable::setHolder(InodeId ino, Entry& entry, SessionId session, uint64_t sequence) {
   entry.holder = session;
+  entry.reservedFor = SessionId();
   entry.sequence = sequence;
   entry.acknowledged = false;
   entry.isOffer = false;
@@ -163,6 +182,8 @@ void LeaseTable::setHolder(InodeId ino, Entry& entry, SessionId session, uint64_
 
 void LeaseTable::clearHolder(InodeId ino, Entry& entry) {
   sender_.leaseEnded(ino);
+  if (auto known = suspended_.find(ino); known != suspended_.end() && known->second == entry.holder)
+    suspended_.erase(known);
   auto& mine = held_[entry.holder];
   mine.erase(ino);
   if (mine.empty()) held_.erase(entry.holder);
@@ -199,7 +220,7 @@ bool LeaseTable::take(InodeId ino, SessionId session, uint64_t sequence) {
 
 uint64_t LeaseTable::offer(InodeId ino, SessionId session) {
   auto& entry = entries_[ino];
-  bool wanted = entry.holder || entry.granting || !entry.waiters.empty();
+  bool wanted = entry.holder || entry.reservedFor || entry.granting || !entry.waiters.empty();
   if (wanted || (entry.uses > 0 && entry.user != session) || !contention_.mayOffer(ino, session)) {
     pump(ino);  // it may be none of those that are kept
     return 0;
@@ -244,11 +265,19 @@ void LeaseTable::acknowledged(InodeId ino, SessionId session, uint64_t sequence)
   if (entry->recall.sinceMs != 0 && entry->recall.sentMs == 0) sendRecall(ino, *entry);
 }
 
-void LeaseTable::released(InodeId ino, SessionId session, uint64_t sequence) {
+void LeaseTable::released(InodeId ino, SessionId session, uint64_t sequence, bool isSuspended) {
   auto entry = heldExactly(ino, session, sequence);
   if (entry == nullptr) return;  // below the latest grant (G1)
   if (entry->recall.sinceMs != 0) contention_.recalled(ino, now());
   clearHolder(ino, *entry);
+  if (isSuspended) entry->reservedFor = suspended_[ino] = session;
+  pump(ino);
+}
+
+void LeaseTable::endReservation(InodeId ino, SessionId session) {
+  auto* entry = find(ino);
+  if (entry == nullptr || entry->reservedFor != session) return;
+  entry->reservedFor = SessionId();
   pump(ino);
 }
 
@@ -275,6 +304,10 @@ void LeaseTable::presume(InodeId ino, SessionId session) {
 }
 
 void LeaseTable::endSession(SessionId session) {
+  std::erase_if(suspended_, [&](auto& one) {
+    if (one.second == session) endReservation(one.first, session);
+    return one.second == session;
+  });
   for (auto ino : heldBy(session)) {
     auto entry = find(ino);
     KJ_ASSERT(entry != nullptr && entry->holder == session, "a lease without its inode", ino);

@@ -71,6 +71,8 @@ class LeaseTable {
   kj::Promise<kj::Own<Hold>> use(InodeId ino, SessionId session);
   // Resolves when no other session holds the inode; recalls it. Dropping the promise gives the place
   // in the queue up.
+  kj::Promise<kj::Own<Hold>> useEvenIfStuck(InodeId ino, SessionId session);
+  // The same, and the holder may suspend the writes that it cannot sync (G17).
   kj::Promise<kj::Own<Hold>> toGrant(InodeId ino, SessionId session);
   // The same, and no other session uses it. While the Hold lives grant() succeeds.
 
@@ -95,8 +97,13 @@ class LeaseTable {
   uint64_t sequence(InodeId ino);  // of the grant that stands; 0: none
 
   void acknowledged(InodeId ino, SessionId session, uint64_t sequence);
-  void released(InodeId ino, SessionId session, uint64_t sequence);
+  void released(InodeId ino, SessionId session, uint64_t sequence, bool isSuspended = false);
   // Ignored unless it names the latest grant (G1).
+  // isSuspended: other sessions go on waiting, until this one has it again or calls endReservation().
+  void endReservation(InodeId ino, SessionId session);
+  bool maySuspend(InodeId ino, SessionId session) const;  // it holds what useEvenIfStuck() wants
+  const std::map<InodeId, SessionId>& suspended() const { return suspended_; }
+  // The files that a live session has last released with writes left to replay. Only for warnings.
   void sign(InodeId ino, SessionId session, uint64_t sequence, std::string waitsFor);
   void recallAnswered(InodeId ino, SessionId session, uint64_t sequence);
   bool claim(InodeId ino, SessionId session, uint64_t sequence, bool mayTake);
@@ -132,6 +139,7 @@ class LeaseTable {
     const Kind kind;
     kj::PromiseFulfiller<kj::Own<Hold>>& done;
     bool queued = true;
+    bool evenIfStuck = false;
   };
   class WaiterAdapter;
   struct Recall {
@@ -149,13 +157,15 @@ class LeaseTable {
     uint32_t uses = 0;
     SessionId user;  // whose all these are; 0: of several
     SessionId granting;
+    SessionId reservedFor;  // its last holder, who has writes to replay (G17)
     std::list<Waiter*> waiters;
   };
   using Entries = std::map<InodeId, Entry>;
 
-  kj::Promise<kj::Own<Hold>> enqueue(InodeId ino, SessionId session, Kind kind);
+  kj::Promise<kj::Own<Hold>> enqueue(InodeId ino, SessionId session, Kind kind,
+                                     bool evenIfStuck = false);
   static void addUse(Entry& entry, SessionId session);
-  bool blocked(const Entry& entry, SessionId session, Kind kind);
+  static bool blocked(const Entry& entry, SessionId session, Kind kind, bool evenIfStuck = false);
   void pump(InodeId ino);
   void admit(Entry& entry, Waiter& waiter);
   void drop(InodeId ino, SessionId session, Kind kind);
@@ -173,6 +183,8 @@ class LeaseTable {
   Entries entries_;
   std::map<SessionId, std::set<InodeId>> held_;
   std::set<InodeId> recalled_;  // those somebody waits for
+  std::multiset<InodeId> wantedEvenIfStuck_;
+  std::map<InodeId, SessionId> suspended_;
   Contention contention_;
 };
 

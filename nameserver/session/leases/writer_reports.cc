@@ -17,6 +17,7 @@ kj::Promise<std::optional<WriterReports::Report>> WriterReports::ask(InodeId ino
     auto told = answer.getReport();
     Report report{writer, sequence, told.getSize(), told.getAllocated()};
     if (told.hasMtime()) report.mtime = fromWire(told.getMtime());
+    report.isStuck = told.getIsStuck();
     return report;
   });
   auto late = clock_.timer().afterDelay(kReportPatienceMs * kj::MILLISECONDS);
@@ -25,9 +26,14 @@ kj::Promise<std::optional<WriterReports::Report>> WriterReports::ask(InodeId ino
   }));
 }
 
+kj::Promise<void> WriterReports::pause() {
+  return clock_.timer().afterDelay(kRecallSignMs * kj::MILLISECONDS);
+}
+
 bool WriterReports::apply(const Report& report, InodeAttr& committed) {
   if (!leases_.table().isHeld(committed.ino, report.writer, report.sequence)) return false;
-  if (report.size != committed.size) return false;
+  if (report.size != committed.size && (!report.isStuck || report.size > kFileBytesMax))
+    return false;
   if (report.mtime) {
     auto written = *report.mtime;
     if (written.nsec >= 1'000'000'000 || farAhead(written, stamper_.now())) return false;
@@ -36,6 +42,7 @@ bool WriterReports::apply(const Report& report, InodeAttr& committed) {
     committed.mtimeSet = false;
     committed.ctime = std::max(committed.ctime, committed.mtime);
   }
+  committed.size = report.size;
   committed.allocated = report.allocated;
   leases_.versions().moved(committed.ino);  // the caller's pages are older than these writes (V7)
   return true;

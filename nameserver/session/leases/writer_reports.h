@@ -2,7 +2,8 @@
 // Lets a `stat` learn from a file's writer what its uncommitted writes change, in place of a recall (G15).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
-// Invariant: a report is never stored or cached, and shows no size but the committed one (Y1).
+// Invariant: a report is never stored or cached, and shows no size but the committed one (Y1),
+// unless the writer cannot commit because a chain is down (G17).
 
 #include "nameserver/session/base/stamper.h"
 #include "nameserver/session/leases/lease_service.h"
@@ -16,6 +17,7 @@ class WriterReports {
     uint64_t sequence = 0;  // of its grant
     uint64_t size = 0, allocated = 0;
     std::optional<Time> mtime = {};
+    bool isStuck = false;
   };
 
   WriterReports(Clock& clock, Stamper& stamper, SessionTable& sessions, LeaseService& leases)
@@ -24,6 +26,7 @@ class WriterReports {
 
   kj::Promise<std::optional<Report>> ask(InodeId ino);
   // Null if the holder declines, does not know the call, or takes more than a second.
+  kj::Promise<void> pause();  // before the writer is asked again
   bool apply(const Report& report, InodeAttr& committed);
   // Also moves the file's data version. False: the report is outdated or implausible.
 

@@ -65,6 +65,24 @@ std::string whyNoSnapshot(Errno err) {
   }
 }
 
+std::vector<std::string> pathsBelow(Queries& queries, InodeId directory,
+                                    const std::vector<InodeId>& files) {
+  // One for each of the first few.
+  constexpr size_t kPathsMax = 32;
+  std::vector<std::string> found;
+  auto top = queries.paths(directory);
+  if (!top.ok()) return found;
+  auto prefix = directory == kRootInode || top->empty() ? "/" : top->front() + "/";
+  for (auto file : files) {
+    auto paths = queries.paths(file);
+    if (!paths.ok()) continue;
+    auto path = std::ranges::find_if(*paths, [&](auto& one) { return one.starts_with(prefix); });
+    if (path != paths->end()) found.push_back(path->substr(prefix.size()));
+    if (found.size() == kPathsMax) break;
+  }
+  return found;
+}
+
 }  // namespace
 
 // --- calls ---
@@ -180,8 +198,18 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::ChangeSnapshotsParams
   if (!id.ok() || !wanted.isCreate()) co_return id.err();
   auto store = queries_.store();
   auto created = meta::findSnapshot(store, *id);
-  if (created) describeSnapshot(*created, results.initCreated());
-  co_return created ? Errno::OK : Errno::NO_ENT;
+  if (!created) co_return Errno::NO_ENT;
+  describeSnapshot(*created, results.initCreated());
+  auto suspended = barrier_.suspendedIn(directory);
+  results.setSuspendedFiles(static_cast<uint32_t>(suspended.size()));
+  // Other users' files may lie in directories that are closed to the caller.
+  std::erase_if(suspended, [&](InodeId file) {
+    return !isAdministrator && queries_.getattr(file)->uid != params.getCredentials().getUid();
+  });
+  auto paths = pathsBelow(queries_, directory, suspended);
+  auto list = results.initSuspendedPaths(paths.size());
+  for (uint32_t i = 0; i < list.size(); ++i) list.set(i, meta::bytesOf(paths[i]));
+  co_return Errno::OK;
 }
 
 Task<Errno> SnapshotService::serve(TreeClient client, Rpc::DiffParams::Reader params,
@@ -236,8 +264,15 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool nee
     if (invalidation->waits()) co_await invalidation->forgotten();
     if (pins_.blocks(wanted)) co_return pinned;
   }
-  if (wanted.isCreate())
-    co_return co_await barrier_.proposeDrained(InodeId(wanted.getDirectory()), kj::mv(command));
+  if (wanted.isCreate()) {
+    InodeId directory(wanted.getDirectory());
+    auto id = co_await barrier_.proposeDrained(directory, kj::mv(command));
+    if (!id.ok()) co_return id.err();
+    for (const auto& path : pathsBelow(queries_, kRootInode, barrier_.suspendedIn(directory)))
+      KJ_LOG(WARNING, "a snapshot lacks the latest writes to a file, whose stores are down", *id,
+             path.c_str());
+    co_return kj::mv(id);
+  }
   err = co_await requests_.propose(kj::mv(command));
   if (err != Errno::OK) co_return err;
   co_return uint64_t{0};

@@ -2,6 +2,7 @@
 
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
+#include "common/cluster/space_rule.h"
 #include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/history/past_queries.h"
@@ -16,8 +17,6 @@ namespace {
 constexpr uint64_t kLookMs = 2 * kBeatMs;
 constexpr uint64_t kByAgeMs = 2'000;
 constexpr int64_t kHourSec = 3'600;
-constexpr uint64_t kShortShare = 10;  // with less than a tenth free, room is made
-constexpr uint64_t kWantedShare = 8;  // until an eighth is
 constexpr uint64_t kUsefulShare =
     100;  // of what is free: a smaller past is not what fills the disks
 constexpr uint64_t kFreedWithinMs = 3'000;  // by the stores, once they may
@@ -67,7 +66,7 @@ Task<void> Expiry::round() {
 Task<void> Expiry::relieve(StorageClass storageClass) {
   if (storageClass != StorageClass::ANY) {
     auto space = cluster_.classSpace(storageClass);
-    if (space.bytesFree >= space.bytes / kShortShare && !isFull(storageClass))
+    if (space.bytesFree >= space.bytes / kExpiryShare && !isFull(storageClass))
       co_return historyOn(storageClass).forget();
     co_await historyOn(storageClass).refresh();
   }
@@ -98,9 +97,9 @@ Task<void> Expiry::limitMetadata() {
   bool mayHaveGrown = sums.last != measuredUpTo_ && meta::hasQuotas(store);
   if (!diskIsFull && (!mayHaveGrown || env_.clock.bootMs() < nextMeasureMs_)) co_return;
   auto shares = co_await measure(HistoryCost::METADATA);
-  auto cuts = diskIsFull
-                  ? takeFromLargest(shares, totalOf(shares) / kWantedShare, kSparedMetadataBytes)
-                  : excessOverQuotas(queries_.store(), shares);
+  auto cuts =
+      diskIsFull ? takeFromLargest(shares, totalOf(shares) / kBackgroundShare, kSparedMetadataBytes)
+                 : excessOverQuotas(queries_.store(), shares);
   co_await dropShares(HistoryCost::METADATA, kj::mv(cuts));
   measuredUpTo_ = sums.last;
   nextMeasureMs_ = env_.clock.bootMs() + sums.entries / kEntriesMeasuredPerMs;
@@ -130,7 +129,10 @@ bool Expiry::isFull(StorageClass storageClass) {
   if (storageClass == StorageClass::ANY) return true;
   auto store = queries_.store();
   auto namesIt = [storageClass](auto policy) { return policy.storageClass == storageClass; };
-  return std::ranges::any_of(meta::policiesInUse(store), namesIt) ||
+  auto ssds = cluster_.classSpace(StorageClass::SSD);
+  bool cannotSpill =
+      cluster_.view().reservesSsds && ssds.bytesFree <= ssds.bytes / kBackgroundShare;
+  return std::ranges::any_of(meta::policiesInUse(store), namesIt) || cannotSpill ||
          cluster_.isFull(otherClass(storageClass));
 }
 
@@ -141,11 +143,11 @@ uint64_t Expiry::bytesLacking(StorageClass storageClass, uint64_t bytesExpected)
   if (!space.settled) return 0;
   space.bytesFree += bytesExpected;
   bool isShort =
-      space.bytesFree < space.bytes / kShortShare && held > space.bytesFree / kUsefulShare;
-  if (isShort) return space.bytes / kWantedShare - space.bytesFree;
+      space.bytesFree < space.bytes / kExpiryShare && held > space.bytesFree / kUsefulShare;
+  if (isShort) return space.bytes / kBackgroundShare - space.bytesFree;
   // Stores of unequal size: the room that is left may lie on one alone.
   if (bytesExpected != 0 || !isFull(storageClass)) return 0;
-  return std::max<uint64_t>(held / kWantedShare, kBlockBytes);
+  return std::max<uint64_t>(held / kBackgroundShare, kBlockBytes);
 }
 
 Task<bool> Expiry::removedDataSuffices(StorageClass storageClass) {

@@ -1,6 +1,6 @@
 #include "nameserver/session/space/tail_trimmer.h"
 
-#include "common/cluster/conversion_floor.h"
+#include "common/cluster/space_rule.h"
 #include "nameserver/blocks/chain_class.h"
 #include "nameserver/meta/block_references.h"
 

@@ -35,6 +35,10 @@ TEST(Simulator, SeedsEncodeBlocks) {
     EXPECT_GE(run(1, 0).encodings + run(2, 0).encodings, 10U);
 }
 
+TEST(Simulator, PlacementHoldsUnderFaults) {
+  runSeeds(runPlacementSeed);
+}
+
 TEST(Simulator, GroupHoldsUnderFaults) {
   runSeeds(runGroupSeed);
 }

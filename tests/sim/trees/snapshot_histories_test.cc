@@ -92,8 +92,8 @@ TEST(SnapshotHistories, F3WhatAnEvictedWriterLeftOutlivesAPowerCut) {
   EXPECT_EQ(readInSnapshot(c, 1, kRootInode, "s", "f"), seen);
 }
 
-TEST(SnapshotHistories, F3GivesUpWhileAWriterCannotCommit) {
-  History c;
+TEST(SnapshotHistories, F3GivesUpWhileAWriterCanNeitherCommitNorReplay) {
+  History c({.replicas = 2, .recoversWork = false});
   auto made = c.makeWritten("f", "unsynced");
   for (uint32_t i = 0; i < c.stores(); ++i) c.killStore(i);
   EXPECT_EQ(c.get(c.vfs(1).snapshots().create(kRootInode, "s", {})).err(), Errno::BUSY);

@@ -195,7 +195,7 @@ void SimDisk::refuseCommits(bool on) {
 }
 
 uint64_t SimDisk::usedBytes(std::string_view pathPart) {
-  uint64_t used = 0;
+  uint64_t used = pathPart.empty() ? ballast_ : 0;
   std::set<SimFile*> seen;
   for (auto& [name, file] : names_) {
     if (name.find(pathPart) == std::string::npos) continue;
@@ -244,6 +244,7 @@ class SimDiskFile final : public DiskFile {
     }
     if (!file_->isWritable(offset, data.size())) return Errno::IO;
     file_->reserve(offset, data.size());
+    disk_.bytesWritten_ += data.size();
     auto op = kj::refcounted<SimDisk::Op>(disk_.random_, file_, offset, kj::heapArray(data));
     auto& o = *op;
     auto written = disk_.delay().then([&o]() {

@@ -67,6 +67,7 @@ class SimDisk {
 
   // Faults.
   void setCapacity(uint64_t bytes) { capacity_ = bytes; }
+  void setBallast(uint64_t bytes) { ballast_ = bytes; }  // as used by other programs' files
   void setCopiesOnWrite(bool on) { copiesOnWrite_ = on; }
   // A write over bytes that are there needs room too, if only for a moment.
   void setPunches(bool on) { punches_ = on; }     // else: NOT_SUP, as on some file systems
@@ -107,6 +108,7 @@ class SimDisk {
   kj::Array<kj::byte> contents(const std::string& path);
   uint64_t syncCount() const { return syncs_; }
   uint64_t bytesRead() const { return bytesRead_; }
+  uint64_t bytesWritten() const { return bytesWritten_; }
   uint64_t usedBytes(std::string_view pathPart = {});  // by the files whose path contains it
 
  private:
@@ -126,7 +128,7 @@ class SimDisk {
 
   VirtualTime& time_;
   SimRandom& random_;
-  uint64_t capacity_ = uint64_t(1) << 40;
+  uint64_t capacity_ = uint64_t(1) << 40, ballast_ = 0;
   bool copiesOnWrite_ = false;
   bool punches_ = true;
   bool hidesSpace_ = false;
@@ -138,6 +140,7 @@ class SimDisk {
   uint64_t syncDelayUs_[2] = {100, 3000};
   uint64_t syncs_ = 0;
   std::function<void()> onStep_;
+  uint64_t bytesWritten_ = 0;
   uint64_t bytesRead_ = 0, reads_ = 0, blockingReads_ = 0, punchCount_ = 0;
   std::pair<size_t, size_t> openFilesMax_{SIZE_MAX, SIZE_MAX};
   std::shared_ptr<char> openFiles_ = std::make_shared<char>();  // each open file has a reference

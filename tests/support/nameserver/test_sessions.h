@@ -113,6 +113,9 @@ class FakeCluster final : public dfs::Cluster {
   StripeOutlook stripeOutlook(ErasureCode) override { return {.obstacle = stripeObstacle}; }
   const StripeReport* stripeReport(StripeId) override { return nullptr; }
   StripeCounts stripeCounts() override { return {}; }
+  ConversionVerdict admitConversion(const BlockConversion&) override { return verdict; }
+  void refundConversion(const BlockConversion&) override {}
+  void forgetConversions(ChainId) override {}
   std::vector<StorageClass> separateClasses() override {
     if (classes.empty()) return {StorageClass::ANY};
     return {StorageClass::SSD, StorageClass::HDD};
@@ -141,6 +144,7 @@ class FakeCluster final : public dfs::Cluster {
   std::map<StorageClass, Space> classes;  // of both, or empty
   std::string obstacle, stripeObstacle;
   std::set<StripeId> wantedStripes;
+  ConversionVerdict verdict{true};
   kj::Maybe<schema::NodeControl::Client> everyStore;
   std::vector<std::pair<StoragePolicy, FileSize>> placed;
 
