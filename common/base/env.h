@@ -78,6 +78,7 @@ class DiskFile {
   // out of service.
   virtual kj::Promise<void> evictCleanPages() { return kj::READY_NOW; }
   // Later reads of what is not dirty come from the disk. Linux keeps a page whose write-back has failed, as a clean one (Y12).
+  virtual void expectRandomReads() {}  // the kernel then reads no more than is asked for
   virtual kj::Promise<Errno> writeAndSync(uint64_t offset, Bytes data) {
     return write(offset, data).then([this](Errno err) -> kj::Promise<Errno> {
       if (err != Errno::OK) return err;

@@ -231,6 +231,8 @@ class RealFile final : public DiskFile {
     return pool_.run([file = file_]() { return fdatasync(file->fd) == 0 ? Errno::OK : Errno::IO; });
   }
 
+  void expectRandomReads() override { (void)posix_fadvise(file_->fd, 0, 0, POSIX_FADV_RANDOM); }
+
   kj::Promise<void> evictCleanPages() override {
     return pool_
         .run([file = file_]() { return posix_fadvise(file->fd, 0, 0, POSIX_FADV_DONTNEED); })

@@ -110,7 +110,7 @@ Task<Outcome<Attr>> Attributes::deliver(Attr attr, DataVersion version, uint64_t
   }
   auto file = kj::addRef(*found);
   auto& kernel = file->kernel();
-  if (passesWrites(*file, purpose)) {
+  if (passesWrites(*file, purpose) && !passesStuck(*file, purpose)) {
     auto told = co_await besideWrites(kj::addRef(*file), attr, asked, purpose);
     if (told) co_return kj::mv(*told);
   }

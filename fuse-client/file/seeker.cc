@@ -46,9 +46,18 @@ Task<Outcome<kj::Maybe<uint64_t>>> Seeker::seekOnce(kj::Own<File> file, uint64_t
     co_return kj::mv(asked);
   }
   if (offset >= file->map().size()) co_return kj::Maybe<uint64_t>(nullptr);
-  LeaseUse use(file->lease());
-  auto found = co_await seekUnits(file->map(), offset, data, file->lease().view());
-  if (!use.good()) co_return Errno::IO;
+  auto use = file->lease().use();
+  auto suspensions = file->lease().suspensions();
+  auto chain = file->map().blockOf(offset / file->map().blockBytes()).chain();
+  auto& requests = file->storeRequests();
+  // It may go on to any other chain.
+  auto found = co_await requests.track(
+      {}, requests.track(chain, seekUnits(file->map(), offset, data, file->lease().view())));
+  if (file->lease().suspensions() != suspensions) {  // G17
+    use = nullptr;
+    co_return co_await seekOnce(kj::mv(file), offset, data, passesHole);
+  }
+  if (!use->good()) co_return Errno::IO;
   if (!found.ok()) co_return found.err();
   *passesHole = true;
   KJ_IF_MAYBE(at, *found) *passesHole = data ? *at > offset : *at < file->map().size();

@@ -83,11 +83,14 @@ kj::Promise<Errno> WriteCalls::fallocate(FileHandle handle, SpaceChange change, 
   if (auto err = writeRefusal(*open); err != Errno::OK) return err;
   bool durable = writeModeOf(*open).isDurable();
   auto losses = open->file.losses();
+  auto suspensions = open->file.lease().suspensions();
   kj::Promise<Errno> work =
       allocator_.fallocate(kj::addRef(open->file), change, {offset, offset + bytes}, keepSize,
-                           {kj::mv(unprivileged), open->lockEra});
+                           {unprivileged, open->lockEra});
   work = openFiles_.underLocks(handle, kj::mv(work));
-  return work.then([this, durable, losses, file = kj::addRef(open->file)](Errno err) mutable {
+  return work.then([=, this, file = kj::addRef(open->file)](Errno err) mutable {
+    if (err == Errno::IO && file->lease().suspensions() != suspensions)  // G17
+      return fallocate(handle, change, offset, bytes, keepSize, kj::mv(unprivileged));
     if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
     kj::Promise<Errno> published = syncer_.fsync(file->ino(), false);
     return published.then([losses, file = kj::mv(file)](Errno result) {
@@ -122,10 +125,18 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::copyRange(FileHandle from, uint64_t f
   copy->toOffset = toOffset;
   copy->bytes = bytes;
   // Locks of either file are of the session that there is now.
-  copy->requester = {kj::mv(unprivileged), kj::max(source->lockEra, target->lockEra)};
+  copy->requester = {unprivileged, kj::max(source->lockEra, target->lockEra)};
   copy->mode = writeModeOf(*target);
+  auto suspensions = [a = kj::addRef(source->file), b = kj::addRef(target->file)]() mutable {
+    return a->lease().suspensions() + b->lease().suspensions();
+  };
+  auto before = suspensions();
   kj::Promise<Result> work = copier_.copyRange(kj::mv(copy));
-  return openFiles_.underLocks(from, openFiles_.underLocks(to, kj::mv(work)));
+  work = openFiles_.underLocks(from, openFiles_.underLocks(to, kj::mv(work)));
+  return work.then([=, this, now = kj::mv(suspensions)](Result&& copied) mutable {
+    if (copied.err() != Errno::IO || now() == before) return kj::Promise<Result>(kj::mv(copied));
+    return copyRange(from, fromOffset, to, toOffset, bytes, kj::mv(unprivileged));  // G17
+  });
 }
 
 kj::Promise<Outcome<uint64_t>> WriteCalls::cloneKept(InodeId from, uint64_t snapshot, BlockMap rows,

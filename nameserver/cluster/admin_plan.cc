@@ -100,7 +100,10 @@ struct AdminPlanner {
   AdminPlan drain() {
     bool isDraining = node.role.duty == Duty::DRAINING;
     if (isDraining && (!command.force || node.role.isForced))
-      return unchanged(" is being drained already");
+      return unchanged(
+          node.role.isForced
+              ? " is being drained already"
+              : " is being drained already; --force lets it take the space of history");
     if (command.force && !supports(view.format, Feature::FORCED_DRAINS))
       return {{Errno::NOT_SUP,
                "--force needs a newer metadata format: run `dfs upgrade finalize` first"}};

@@ -53,6 +53,17 @@ SimulatedDrain simulateDrain(const View& view, StoreSummaries stores, const Pool
   return drain;
 }
 
+StoreSummaries withOverhead(StoreSummaries stores) {
+  // Logs and indexes grow with the data, and the reports of chains do not count them.
+  constexpr uint64_t kLogBytes = 32U << 20, kIndexShare = 256;
+  for (auto& [id, store] : stores) {
+    auto bytes = kLogBytes + store.space.total / kIndexShare;
+    store.space.free -= std::min(store.space.free, bytes);
+    store.room -= std::min(store.room, bytes);
+  }
+  return stores;
+}
+
 std::string receiversText(const View& view, const std::map<NodeId, uint64_t>& received) {
   std::vector<std::pair<NodeId, uint64_t>> largest(received.begin(), received.end());
   std::ranges::stable_sort(largest, std::greater(), [](auto& one) { return one.second; });
@@ -67,6 +78,7 @@ std::string receiversText(const View& view, const std::map<NodeId, uint64_t>& re
 }
 
 std::string historyCostText(const SimulatedDrain& drain) {
+  if (drain.work.stuck != 0) return "all history on the other stores may expire early";
   if (drain.historyBytes == 0) return "no history expires for it";
   return "up to " + sizeText(static_cast<double>(drain.historyBytes)) +
          " of the largest consumers' oldest history on those stores expires early";
@@ -86,16 +98,24 @@ DrainForecast forecastDrain(const View& view, const StoreSummaries& stores, cons
               " " + unitsOf(work) + " move from " + drained.name +
               " to other stores; it serves them until they have arrived" +
               receiversText(view, drain.received);
-  if (work.stuck == 0) return {work.bytes, text + ". It fits, and " + historyCostText(drain)};
-  text += ". " + std::to_string(work.stuck) + " " + unitsOf(work) +
-          " cannot move yet: " + wordsOf(work.why).reason;
-  if (!lacksOnlySpareRoom(work.why)) return {work.bytes, text};
   auto forced = drained;
   forced.role.isForced = true;
-  auto byForce = simulateDrain(view, stores, pools, forced);
-  text += std::string("; ") + wordsOf(work.why).advice + ". With --force it ";
-  return {work.bytes, text + (byForce.work.stuck == 0 ? "fits, and " + historyCostText(byForce)
-                                                      : "does not fit either")};
+  auto costOfForce = [&]() {
+    return historyCostText(simulateDrain(view, withOverhead(stores), pools, forced));
+  };
+  if (work.stuck == 0) {
+    if (drained.role.isForced) return {work.bytes, text + ". It fits, and " + costOfForce()};
+    bool isSure = simulateDrain(view, withOverhead(stores), pools, drained).work.stuck == 0;
+    return {work.bytes, text + (isSure ? ". It fits" : ". It barely fits and may stop early") +
+                            ", and no history expires for it"};
+  }
+  text += ". " + std::to_string(work.stuck) + " " + unitsOf(work) +
+          " cannot move yet: " + wordsOf(work.why).reason;
+  if (drained.role.isForced) return {work.bytes, text + ". To make room, " + costOfForce()};
+  if (!lacksOnlySpareRoom(work.why)) return {work.bytes, text};
+  bool fits = simulateDrain(view, stores, pools, forced).work.stuck == 0;
+  return {work.bytes, text + "; " + wordsOf(work.why).advice + ". With --force it " +
+                          (fits ? "fits" : "may not fit either") + ", and " + costOfForce()};
 }
 
 std::string toleranceLostWithout(const View& view, const Pools& pools, NodeId store) {

@@ -82,6 +82,7 @@ Task<Errno> MirroredPages::create() {
     auto file = co_await disk_.open(kTreeFiles[copy], OpenMode::CREATE);
     if (!file.ok()) co_return file.err();
     files_[copy] = kj::mv(*file);
+    files_[copy]->expectRandomReads();
     auto err = co_await files_[copy]->truncate(0);
     if (err != Errno::OK) co_return err;
   }
@@ -102,6 +103,7 @@ Task<std::optional<Superblock>> MirroredPages::open() {
           " cannot be opened: the index has one copy until the file system is repaired");
     }
     KJ_REQUIRE(file.ok(), "the block index cannot be opened", kTreeFiles[copy], nameOf(file.err()));
+    (*file)->expectRandomReads();
     files_[copy] = kj::mv(*file);
     for (uint32_t number = 0; number < kSuperblockPages; ++number) {
       auto page = co_await readCopy(copy, number, false);

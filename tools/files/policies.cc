@@ -168,7 +168,9 @@ Task<void> changePolicy(Job& job, const FileOptions& options, Operand operand, b
             shown(applyCommand(operand)) + "\n";
   }
   if (plan.cold != old.cold) {
-    text += plan.cold ? "  data becomes cold" : "  cold data returns to replicas";
+    text += !plan.cold                                    ? "  cold data returns to replicas"
+            : old.cold && old.cold.code != plan.cold.code ? "  cold data takes its new form"
+                                                          : "  data becomes cold";
     text += " in the background; `dfs policy show` tells the progress\n";
   }
   if (options.json) text = job.records().next(record);

@@ -83,7 +83,7 @@ kj::Promise<void> HistoryService::recallWriters(const std::vector<PastVersion>& 
   std::vector<InodeId> inos;
   inos.reserve(entries.size());
   for (auto& entry : entries) inos.push_back(entry.attr.ino);
-  return leases_.recall(inos);
+  return leases_.recallEvenIfStuck(inos);
 }
 
 Task<Errno> HistoryService::lookupAt(CallOrigin caller, Rpc::LookupAtParams::Reader params,

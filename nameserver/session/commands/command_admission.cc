@@ -50,8 +50,9 @@ Task<void> CommandAdmission::acquireNeeds(SessionId id, schema::Command::Reader 
                                 [&pending](InodeId ino) { return !pending.holds.contains(ino); });
     if (missing != needs.free.end()) {
       auto& table = leases_.table();
-      auto wanted =
-          command.getDo().isUnlink() ? table.useEvenIfStuck(*missing, id) : table.use(*missing, id);
+      // The caller's kernel has directories locked meanwhile.
+      bool changesName = command.getDo().isUnlink() || command.getDo().isRename();
+      auto wanted = changesName ? table.useEvenIfStuck(*missing, id) : table.use(*missing, id);
       auto hold = co_await kj::mv(wanted);
       pending.holds[*missing] = kj::mv(hold);
       continue;

@@ -221,5 +221,33 @@ TEST(ClassHistories, J3SmallFilesAreWrittenWhileAllSsdsAreDown) {
   c.expectHealed();
 }
 
+TEST(ClassHistories, H14GrowingFilesLeaveTheReserveOfTheSsdsToThePolicyThatNamesThem) {
+  constexpr uint64_t kSsdBytes = 360U << 20;
+  auto shape = MixedHistory::hybrid();
+  shape.ssdDiskBytes = kSsdBytes;
+  MixedHistory c(shape);
+  auto fast = c.mkdirWith("fast", {c.kSsd});
+  std::vector<Vfs::Created> logs;
+  for (int i = 0; i < 12; ++i) {
+    logs.push_back(c.begin(kRootInode, "log" + std::to_string(i)));
+    ASSERT_EQ(c.grow(logs.back(), 100), Errno::OK);
+    ASSERT_EQ(c.get(c.vfs(0).fsync(logs.back().attr.ino, false)), Errno::OK);
+    ASSERT_EQ(c.whereIs(logs.back().attr.ino), "ss");
+  }
+  auto roomOf = [&c](uint32_t i) {
+    return c.store(i).store().space().freeBytes - c.store(i).store().reserveBytes();
+  };
+  for (uint32_t i : {0, 2, 4})
+    c.machineOf(c.storeName(i)).disk.setBallast(roomOf(i) - kSsdBytes / 8 - (1U << 20));
+  c.pass(3000);
+  for (auto& log : logs) {
+    ASSERT_EQ(c.grow(log, kBlockBytes), Errno::OK);
+    c.finish(log);
+  }
+  for (uint32_t i : {0, 2, 4}) EXPECT_GT(roomOf(i), kSsdBytes / 10);
+  EXPECT_EQ(c.whereIs(c.put(fast, "table", kBlockBytes)), "ss");
+  c.expectContents();
+}
+
 }  // namespace
 }  // namespace dfs

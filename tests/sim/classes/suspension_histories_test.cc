@@ -125,6 +125,30 @@ TEST(SuspensionHistories, G17AReaderThatWaitsForTheFileGetsItWithItsSuspendedWri
   EXPECT_EQ(c.get(kj::mv(reading))->size(), 4U);
 }
 
+TEST(SuspensionHistories, G17NoCallFailsForASuspension) {
+  ScratchHistory c;
+  EXPECT_EQ(c.get(c.writingAt(kUnitBytes, "more")).err(), Errno::OK);
+  c.killVictim();
+  auto handle = c.file.opened.handle;
+  auto punched = c.vfs(0)
+                     .fallocate(handle, SpaceChange::PUNCH, 0, kUnitBytes, true, nullptr)
+                     .eagerlyEvaluate(nullptr);
+  c.pass(1000);
+  EXPECT_EQ(c.snapshot("s").err(), Errno::OK);
+  c.reviveVictim();
+  EXPECT_EQ(c.get(kj::mv(punched)), Errno::OK);
+  EXPECT_TRUE(c.readAll(c.ino()) == std::string(kUnitBytes, 0) + "more");
+}
+
+TEST(SuspensionHistories, G17AnotherMountRenamesAStuckFileAndItsWritesFollow) {
+  ScratchHistory c;
+  EXPECT_EQ(c.get(c.writingAt(kUnitBytes, "more")).err(), Errno::OK);
+  c.killVictim();
+  EXPECT_EQ(c.get(c.vfs(1).rename(c.scratch, "tmp", c.scratch, "old", 0, {}), 5000), Errno::OK);
+  c.reviveVictim();
+  EXPECT_TRUE(c.readAll(c.ino()) == c.expected);
+}
+
 TEST(SuspensionHistories, G17AStuckWriteHoldsUpNoOtherFile) {
   ScratchHistory c;
   c.killVictim();

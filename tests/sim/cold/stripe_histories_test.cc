@@ -201,6 +201,52 @@ TEST(StripeHistories, Z5DamageInAllFragmentsIsRepairedIfItIsInDifferentChunks) {
   c.expectClean();
 }
 
+TEST(StripeHistories, Z5DamageInAllFragmentsOfOneChunkIsRepairedIfItIsInDifferentUnits) {
+  auto shape = StripeHistory::shapeWith(3);
+  shape.blockBytes = kBlockBytes;
+  StripeHistory c(shape, 1);
+  c.makeCold({2, 1});
+  c.pass(5000);
+  for (uint8_t position : {0, 1, 2}) rotFragment(c, position, 1 + 5 * position);
+  EXPECT_TRUE(c.isIntact());
+  c.expectClean();
+}
+
+TEST(StripeHistories, Z7ARestartListsOnlyWhatHasChangedAndTheMemoIsOnlyACache) {
+  auto shape = StripeHistory::shapeWith(3);
+  shape.blockBytes = 4 * kUnitBytes;
+  StripeHistory c(shape, 0);
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(c.overwrite(c.expected.size(), kStripedBlock), Errno::OK);
+  c.makeCold({2, 1});
+  c.pass(30'000);
+  auto readsOfRestart = [&c](bool damagesMemo) {
+    c.stopStore(2);
+    for (const auto& path : c.diskOf(2).files()) {
+      if (damagesMemo && path.ends_with("/fragment-memo")) c.diskOf(2).flipBit(path, 30, 1);
+    }
+    auto before = c.diskOf(2).readCount();
+    c.startStore(2);
+    EXPECT_TRUE(c.waitHealthy(60'000));
+    c.pass(30'000);
+    return c.diskOf(2).readCount() - before;
+  };
+  readsOfRestart(false);  // which replays the log
+  auto usual = readsOfRestart(false);
+  EXPECT_GT(readsOfRestart(true), usual * 3 / 2);
+  EXPECT_LT(readsOfRestart(false), usual * 5 / 4);
+  c.expectClean();
+}
+
+TEST(StripeHistories, H1ARepairKeepsFragmentsInDistinctZones) {
+  auto shape = StripeHistory::shapeWith(6);
+  shape.zones = 3;
+  StripeHistory c(shape, 12);
+  c.makeCold({2, 1});
+  c.destroy({c.otherHolders().at(0)});
+  EXPECT_TRUE(c.settles());
+  for (const auto& [id, form] : storedForms(c)) EXPECT_EQ(form.survives.zones, 1);
+}
+
 TEST(StripeHistories, Z8AScrubRepairsParity) {
   StripeHistory c(3, {2, 1});
   c.pass(5000);
