@@ -46,7 +46,7 @@ ALLOWED = {
     'storaged/coding': ['storaged/block'],
     'storaged/chain': ['storaged/block'],
     'storaged/replica': ['storaged/chain', 'storaged/block'],
-    'storaged/cold': ['storaged/replica', 'storaged/chain', 'storaged/coding', 'storaged/block'],
+    'storaged/cold': ['storaged/replica', 'storaged/chain', 'storaged/coding', 'storaged/block', 'storaged/tree'],
     'storaged/service': ['storaged/cold', 'storaged/replica', 'storaged/chain', 'storaged/block'],
     'storaged': ['storaged/service', 'storaged/cold', 'storaged/replica', 'storaged/chain', 'storaged/block'],
     **{layer: CLIENT_LAYERS[:i] for i, layer in enumerate(CLIENT_LAYERS)},
