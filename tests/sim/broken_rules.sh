@@ -67,7 +67,7 @@ P8-clock-jumps-age-nothing	nameserver/meta/history/age_clock.cc	if (from != now)
 E3-mirrors-are-sealed	nameserver/meta/snapshots/offsite_commands.cc	if (isSealedFor(c.store, ino, c.client))	if (!BROKEN && isSealedFor(c.store, ino, c.client))
 J4-new-blocks-follow-the-lease	fuse-client/meta/block_id_supply.cc	if (!kind_.policy.isDefault())	if (!BROKEN && !kind_.policy.isDefault())
 J5-renames-stop-at-borders	nameserver/meta/policy.cc	if (c.acknowledged || !changesPolicy(	if (BROKEN || c.acknowledged || !changesPolicy(
-J2-healing-restores-the-class	nameserver/cluster/healing.cc	if (!hasWrongClass(chain)) return false;	if (BROKEN || !hasWrongClass(chain)) return false;
+J2-healing-restores-the-class	nameserver/cluster/healing.cc	if (!state_.hasWrongClass(chain)) return false;	if (BROKEN || !state_.hasWrongClass(chain)) return false;
 A15-blocks-outside-the-subtree	nameserver/meta/subtree.cc	if (isHeld || (locate(file)	if (BROKEN || isHeld || (locate(file)
 A22-batches-make-no-privileges	nameserver/session/commands/restricted_batch.cc	if (!restrictedMayQueue(what))	if (!BROKEN && !restrictedMayQueue(what))
 A22-batches-are-squashed	nameserver/session/commands/ordered_commands.cc	confinement.rewrite(stamped.getCredentials());	if (!BROKEN) confinement.rewrite(stamped.getCredentials());
