@@ -11,13 +11,12 @@
 #include "common/program/config.h"
 #include "common/program/replica_setting.h"
 #include "common/text/name_text.h"
+#include "tools/dev/ports.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
 #include <kj/debug.h>
 #include <signal.h>
 #include <sys/file.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -49,15 +48,7 @@ constexpr uint32_t kPortTries = 10'000;
 bool isFree(const std::string& address) {
   auto colon = address.rfind(':');
   if (colon == std::string::npos) return false;
-  kj::AutoCloseFd fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  // As the daemons do: connections that have ended do not count.
-  int one = 1;
-  setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
-  sockaddr_in addr{};
-  addr.sin_family = AF_INET;
-  addr.sin_port = htons(static_cast<uint16_t>(atoi(address.c_str() + colon + 1)));
-  addr.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  return bind(fd, reinterpret_cast<sockaddr*>(&addr), sizeof addr) == 0;
+  return canListenOn(static_cast<uint16_t>(atoi(address.c_str() + colon + 1)));
 }
 
 void emptyOut(const std::string& directory) {
@@ -338,10 +329,13 @@ DevCluster::Json& DevCluster::member(const std::string& id) {
 
 std::string DevCluster::freeAddress() {
   std::random_device chance;
-  std::uniform_int_distribution<uint32_t> ports(kPortFirst, kPortLast);
+  std::uniform_int_distribution<uint16_t> ports(kPortFirst, kPortLast);
   for (uint32_t tries = 0; tries < kPortTries; ++tries) {
-    auto address = "127.0.0.1:" + std::to_string(ports(chance));
-    if (isFree(address) && given_.insert(address).second) return address;
+    uint16_t port = ports(chance);
+    auto reservation = reservePort(port);
+    if (reservation == nullptr) continue;
+    reservedPorts_.push_back(kj::mv(reservation));
+    return "127.0.0.1:" + std::to_string(port);
   }
   failCommand(kExitFailed, "no free port on 127.0.0.1 from " + std::to_string(kPortFirst) + " to " +
                                std::to_string(kPortLast));

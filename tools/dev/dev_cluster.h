@@ -18,7 +18,6 @@
 #include <kj/io.h>
 #include <nlohmann/json.hpp>
 
-#include <set>
 #include <string>
 #include <vector>
 
@@ -90,7 +89,7 @@ class DevCluster {
   bool creating_ = false;     // the cluster has not served yet
   bool interrupted_ = false;  // an earlier command was making it
   Json cluster_;
-  std::set<std::string> given_;  // addresses, by this command
+  std::vector<kj::AutoCloseFd> reservedPorts_;  // by this command
   std::map<std::string, LocalDaemon> started_;  // by this command
 };
 
