@@ -332,7 +332,7 @@ int recoverFromCrash(WorkerRestart restart) {
   return takeOver(kj::mv(crashed->state), crashed->losses);
 }
 
-int runProgram(int argc, char** argv) {
+int runMountProgram(int argc, char** argv) {
   if (auto restart = WorkerRestart::find()) return recoverFromCrash(kj::mv(*restart));
   if (auto state = InheritedState::find(); state.get() != nullptr) return takeOver(kj::mv(state));
   if (argc == 2 && strcmp(argv[1], kCheckTakeover) == 0) return answerTakeoverCheck();
@@ -353,5 +353,5 @@ int runProgram(int argc, char** argv) {
 
 int main(int argc, char** argv) {
   dfs::prepareProcess();
-  return dfs::runProgram(argc, argv);
+  return dfs::runMountProgram(argc, argv);
 }

@@ -2,7 +2,7 @@ find_package(GTest REQUIRED)
 
 # The simulator links all daemons and the client without FUSE; tests/fuse links the FUSE edge with a fake kernel.
 dfs_library(dfs_world sim/world dfs_common)
-dfs_library(dfs_sim sim dfs_world dfs_nameserver dfs_storaged dfs_mirror)
+dfs_library(dfs_sim sim dfs_world dfs_nameserver dfs_storaged dfs_mirror dfs_restore)
 
 # The simulator's tests are not optimised, since their time goes into the libraries. Of a template that both instantiate, the linker
 # keeps the first copy. So the libraries must precede the tests on the command line, which only options do.

@@ -1,7 +1,6 @@
 #include "common/host/descriptors.h"
 
 #include <kj/debug.h>
-#include <spawn.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -58,20 +57,6 @@ std::vector<kj::AutoCloseFd> receiveDescriptors(int socket) {
     fds.emplace_back(fd);
   }
   return fds;
-}
-
-pid_t spawnWithInput(const std::vector<std::string>& argv, int input) {
-  std::vector<char*> words(argv.size() + 1);
-  for (size_t i = 0; i < argv.size(); ++i) words[i] = const_cast<char*>(argv[i].c_str());
-  posix_spawn_file_actions_t actions;
-  KJ_REQUIRE(posix_spawn_file_actions_init(&actions) == 0);
-  KJ_DEFER(posix_spawn_file_actions_destroy(&actions));
-  KJ_REQUIRE(posix_spawn_file_actions_adddup2(&actions, input, 0) == 0);
-  KJ_REQUIRE(posix_spawn_file_actions_addclosefrom_np(&actions, 3) == 0);
-  pid_t pid = 0;
-  int error = posix_spawn(&pid, words[0], &actions, nullptr, words.data(), environ);
-  if (error != 0) KJ_FAIL_SYSCALL("posix_spawn", error, argv[0].c_str());
-  return pid;
 }
 
 kj::AutoCloseFd listenUnix(const std::string& path, mode_t mode) {

@@ -1,5 +1,5 @@
 #pragma once
-// Handing file descriptors to other processes: over a Unix socket, or to a child.
+// Handing file descriptors to other processes over a Unix socket.
 //
 // Thread: any; the calls block.
 
@@ -20,9 +20,5 @@ uid_t peerUid(int socket);
 bool sendDescriptors(int socket, const std::vector<int>& fds);
 // One byte with up to 128 of them. False: the peer is gone.
 std::vector<kj::AutoCloseFd> receiveDescriptors(int socket);  // none also if the peer is gone
-
-pid_t spawnWithInput(const std::vector<std::string>& argv, int input);
-// The child has that as standard input, and no descriptor above 2. Unlike launch() it does not fork,
-// which would make all memory copy-on-write. Throws if it cannot be started.
 
 }  // namespace dfs

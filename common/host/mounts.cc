@@ -1,6 +1,7 @@
 #include "common/host/mounts.h"
 
 #include "common/host/mount_table.h"
+#include "common/host/subprocess.h"
 #include "common/text/split.h"
 
 #include <errno.h>
@@ -175,20 +176,12 @@ int detachMount(const std::string& path, bool lazy) {
   KJ_IF_MAYBE(mount, mountedAt(path)) {
     if (mount->owner != geteuid()) return EPERM;
   }
-  pid_t pid = fork();
-  if (pid < 0) return errno;
-  if (pid == 0) {
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, nullptr);
-    execlp("fusermount3", "fusermount3", "-u", lazy ? "-zq" : "-q", "--", path.c_str(), nullptr);
-    _exit(127);
-  }
-  int status = 0;
-  while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-  }
-  if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return 0;
-  if (WIFEXITED(status) && WEXITSTATUS(status) == 127) return ENOPKG;
+  int code = 0;
+  auto failure = kj::runCatchingExceptions([&]() {
+    code = awaitExit(spawn({"fusermount3", "-u", lazy ? "-zq" : "-q", "--", path}));
+  });
+  if (failure != nullptr) return ENOPKG;
+  if (code == 0) return 0;
   // It says no number; when it is not in use the reason is that it is somebody else's.
   return lazy ? EPERM : EBUSY;
 }

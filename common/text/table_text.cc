@@ -13,6 +13,14 @@ size_t columnsOf(const std::string& cell) {
 
 }  // namespace
 
+std::string alignLeft(const std::string& text, size_t columns) {
+  return text + std::string(columns - std::min(columns, columnsOf(text)), ' ');
+}
+
+std::string alignRight(const std::string& text, size_t columns) {
+  return std::string(columns - std::min(columns, columnsOf(text)), ' ') + text;
+}
+
 std::string tableText(std::vector<Cells> rows, size_t numbers) {
   std::vector<size_t> widths;
   for (auto& row : rows) {
@@ -25,8 +33,7 @@ std::string tableText(std::vector<Cells> rows, size_t numbers) {
   std::string text;
   for (auto& row : rows) {
     for (size_t i = 0; i + 1 < row.size(); ++i) {
-      std::string gap(widths[i] - columnsOf(row[i]), ' ');
-      text += (i == numbers ? gap + row[i] : row[i] + gap) + "  ";
+      text += (i == numbers ? alignRight : alignLeft)(row[i], widths[i]) + "  ";
     }
     text += row.back() + "\n";
   }

@@ -14,4 +14,8 @@ using Cells = std::vector<std::string>;
 std::string tableText(std::vector<Cells> rows, size_t numbers = SIZE_MAX);
 // In columns; that of `numbers` is flush right. An empty cell is "-".
 
+// For rows that are printed as they come. `text` must have gone through shown().
+std::string alignLeft(const std::string& text, size_t columns);
+std::string alignRight(const std::string& text, size_t columns);
+
 }  // namespace dfs

@@ -1,5 +1,7 @@
 #include "fuse-client/file/file_syncer.h"
 
+#include "common/async/parallel.h"
+
 namespace dfs {
 namespace {
 
@@ -81,18 +83,12 @@ Task<Errno> FileSyncer::syncFiles(bool isFsync) {
     }
   }
   Errno result = Errno::OK;
-  size_t next = 0;
-  auto lane = [](FileSyncer& self, std::vector<InodeId>& all, size_t& from,
-                 Errno& worst) -> Task<void> {
-    while (from < all.size()) {
-      auto err = co_await self.fsync(all[from++], false);
-      if (err != Errno::OK) worst = err;
-    }
+  auto syncOne = [this, &inos, &result](size_t index) {
+    return kj::Promise<Errno>(fsync(inos[index], false)).then([&result](Errno err) {
+      if (err != Errno::OK) result = err;
+    });
   };
-  auto count = kj::min(kFilesAtOnce, inos.size());
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
-  for (size_t i = 0; i < count; ++i) lanes.add(lane(*this, inos, next, result));
-  co_await kj::joinPromises(lanes.finish());
+  co_await forEachIndex(inos.size(), kFilesAtOnce, syncOne);
   for (auto file : files_.all()) {
     if (auto err = file->errors().takeForMount(isFsync); err != Errno::OK) result = err;
   }

@@ -2,6 +2,7 @@
 
 #include "common/host/descriptors.h"
 #include "common/host/launch.h"
+#include "common/host/subprocess.h"
 #include "fuse-client/vfs/state_transfer.h"
 
 #include <kj/debug.h>
@@ -98,7 +99,7 @@ void Deputies::admit(int connection) {
   auto ofUser = std::ranges::count_if(running_, [&](auto& one) { return one.second == account; });
   auto limit = ofUser == 0 ? kDeputiesMax : kDeputiesSharedMax;
   if (running_.size() >= limit || ofUser >= kDeputiesOfUserMax) return;
-  auto pid = spawnWithInput({programBeside("dfs"), "--deputy", device_, rootInode_}, connection);
+  auto pid = spawn({programBeside("dfs"), "--deputy", device_, rootInode_}, {.input = connection});
   running_[pid] = account;
 }
 

@@ -2,7 +2,6 @@
 
 #include "common/posix/xattr.h"
 #include "fuse-client/paths/likeness.h"
-#include "fuse-client/paths/restore_target.h"
 #include "fuse-client/paths/rights.h"
 #include "fuse-client/paths/snapshot_use.h"
 #include "fuse-client/vfs/past.h"
@@ -31,6 +30,14 @@ Task<Outcome<AccessThenAndNow>> accessThenAndNow(Tree& tree, Attr old, Attr toda
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today) {
   return vfs.past().origin(inSnapshot.ino) == today.ino && inSnapshot.ctime == today.ctime &&
          inSnapshot.mtime == today.mtime && inSnapshot.size == today.size;
+}
+
+bool isAnotherUsersDirectory(const Tree& tree, const Attr& old, const Attr& today) {
+  // One of root's counts if it has writers that the old one did not have.
+  uint32_t writers = today.gid == 0 ? S_IWOTH : S_IWOTH | S_IWGRP;
+  bool isOfUsers = today.uid != 0 || (today.mode & ~old.mode & writers) != 0;
+  return tree.caller().uid == 0 && isOfUsers && today.uid != old.uid &&
+         tree.vfs().past().origin(old.ino) != today.ino;
 }
 
 bool Copier::Linkable::keepsRightsOf(const Attr& old) const {
@@ -203,10 +210,7 @@ Task<Errno> Copier::fileOrLink(HeldInode from, Spot to) {
     }
     auto err = co_await mayTake(tree_, to, ifTaken(*from, to));
     if (err != Errno::OK) co_return err;
-    auto link = [&](const std::string& name) {
-      return vfs_.link(one.copy.ino, to.directory->ino, name, tree_.caller());
-    };
-    auto linked = co_await makeInPlace(tree_, to, link);
+    auto linked = co_await linkInPlace(tree_, to, one.copy.ino);
     if (linked.ok()) observer_.copied(from->size);
     if (linked.err() != Errno::X_DEV) co_return linked.err();
   }

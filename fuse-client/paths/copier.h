@@ -16,6 +16,9 @@ namespace dfs {
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today);
 // The same inode, with the same contents and attributes.
 
+bool isAnotherUsersDirectory(const Tree& tree, const Attr& old, const Attr& today);
+// Whether root, by restoring the directory `old` into `today`, would take that from its owner.
+
 Task<Errno> checkExposure(Tree& tree, Attr old, Attr today);
 // PERM: what was in a directory would be exposed if it came back into the one that has its path today.
 Task<Outcome<AddedAccess>> accessAddedBy(Tree& tree, Attr old, Attr today);

@@ -15,14 +15,10 @@ void Descent::skip(const std::string& path, Errno err) {
   observer_.failed(path, err);
 }
 
-Task<void> Descent::lane(std::vector<TreeEntry>& left, std::string path, Visit& visit) {
-  while (!left.empty() && !ended_) {
-    auto entry = kj::mv(left.back());
-    left.pop_back();
-    auto inner = path + "/" + entry.name;
-    auto err = co_await visit(entry, inner);
-    note(inner, err);
-  }
+Task<void> Descent::visitEntry(TreeEntry entry, std::string directory, Visit& visit) {
+  auto path = directory + "/" + entry.name;
+  auto err = co_await visit(entry, path);
+  note(path, err);
 }
 
 Task<std::vector<TreeEntry>> Descent::visitFiles(std::vector<TreeEntry> page, std::string path,
@@ -32,10 +28,8 @@ Task<std::vector<TreeEntry>> Descent::visitFiles(std::vector<TreeEntry> page, st
     auto& list = entry.inode.isDirectory() ? directories : others;
     list.push_back(kj::mv(entry));
   }
-  auto count = std::min<size_t>(lanes_, others.size());
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
-  for (size_t i = 0; i < count; ++i) lanes.add(lane(others, path, visit));
-  co_await kj::joinPromises(lanes.finish());
+  auto each = [&](TreeEntry& entry) { return visitEntry(kj::mv(entry), path, visit); };
+  co_await forEach(others, lanes_, each);
   co_return kj::mv(directories);
 }
 
@@ -46,7 +40,8 @@ Task<Errno> Descent::through(HeldInode directory, std::string path, Visit visit)
     auto page = co_await reader.next();
     if (!page.ok() || page->empty()) co_return page.err();
     auto directories = co_await visitFiles(kj::mv(*page), path, visit);
-    co_await lane(directories, path, visit);
+    auto each = [&](TreeEntry& entry) { return visitEntry(kj::mv(entry), path, visit); };
+    co_await forEach(directories, 1, each);
   }
   co_return first_;
 }

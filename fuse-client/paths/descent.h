@@ -3,6 +3,7 @@
 //
 // Thread: the loop's. Owner: the work; it outlives its promises, and tree and observer outlive it.
 
+#include "common/async/parallel.h"
 #include "fuse-client/paths/directory_reader.h"
 #include "fuse-client/paths/recursive.h"
 
@@ -24,6 +25,19 @@ class Descent {
                                           Visit& visit);
   // Visits the entries that are not directories, several at a time. Returns the directories.
 
+  template <typename Item, typename Work>
+  kj::Promise<void> forEach(std::vector<Item>& items, uint32_t lanes, Work work) {
+    // From the last to the first, until the work has ended. `items` outlives the promise.
+    return forEachIndex(items.size(), lanes,
+                        [this, &items, work](size_t index) -> kj::Promise<void> {
+                          if (ended_) return kj::READY_NOW;
+                          return work(items[items.size() - 1 - index]);
+                        });
+  }
+  kj::Promise<void> noteResult(std::string path, kj::Promise<Errno> step) {
+    return step.then([this, path = kj::mv(path)](Errno err) { note(path, err); });
+  }
+
   void note(const std::string& path, Errno err);  // an error of the whole cluster ends the work
   void skip(const std::string& path, Errno err);  // an error of this entry alone
 
@@ -32,7 +46,7 @@ class Descent {
   uint64_t errors() const { return errors_; }
 
  private:
-  Task<void> lane(std::vector<TreeEntry>& left, std::string path, Visit& visit);
+  Task<void> visitEntry(TreeEntry entry, std::string directory, Visit& visit);
 
   Tree& tree_;
   TreeObserver& observer_;

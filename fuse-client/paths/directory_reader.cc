@@ -66,4 +66,22 @@ Task<Outcome<std::vector<TreeEntry>>> DirectoryReader::next(uint32_t entriesMax)
   }
 }
 
+Task<Outcome<std::vector<TreeEntry>>> listDirectory(Tree& tree, HeldInode directory) {
+  std::vector<TreeEntry> all;
+  DirectoryReader reader(tree, kj::mv(directory));
+  for (;;) {
+    auto page = co_await reader.next();
+    if (!page.ok()) co_return page.err();
+    if (page->empty()) co_return kj::mv(all);
+    for (auto& entry : *page) all.push_back(kj::mv(entry));
+  }
+}
+
+Task<Outcome<bool>> isEmptyDirectory(Tree& tree, HeldInode directory) {
+  DirectoryReader reader(tree, kj::mv(directory));
+  auto page = co_await reader.next();
+  if (!page.ok()) co_return page.err();
+  co_return page->empty();
+}
+
 }  // namespace dfs

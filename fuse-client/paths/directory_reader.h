@@ -35,4 +35,7 @@ class DirectoryReader {
   uint64_t cookie_ = 0;
 };
 
+Task<Outcome<std::vector<TreeEntry>>> listDirectory(Tree& tree, HeldInode directory);  // all pages
+Task<Outcome<bool>> isEmptyDirectory(Tree& tree, HeldInode directory);
+
 }  // namespace dfs

@@ -50,9 +50,8 @@ Task<Errno> MoveByCopy::checkTarget(bool replace) {
   bool ofDirectory = from_.inode->isDirectory();
   if (!to_.inode->isDirectory()) co_return ofDirectory ? Errno::NOT_DIR : Errno::OK;
   if (!ofDirectory) co_return Errno::IS_DIR;
-  DirectoryReader reader(tree_, *to_.inode);
-  auto page = co_await reader.next();
-  co_return page.ok() && !page->empty() ? Errno::NOT_EMPTY : Errno::OK;
+  auto isEmpty = co_await isEmptyDirectory(tree_, *to_.inode);
+  co_return isEmpty.ok() && !*isEmpty ? Errno::NOT_EMPTY : Errno::OK;
 }
 
 // --- copying ---
@@ -206,16 +205,6 @@ Task<Errno> MoveByCopy::finish(bool replace) {
 
 // --- removing the source ---
 
-Task<void> MoveByCopy::removalLane(std::vector<Entry*>& left, HeldInode parent, std::string path) {
-  while (!left.empty() && !descent_.ended()) {
-    auto& entry = *left.back();
-    left.pop_back();
-    auto inner = path + "/" + entry.name;
-    auto err = co_await remove(entry, parent, inner);
-    descent_.note(inner, err);
-  }
-}
-
 Task<void> MoveByCopy::removeEntries(Entry& directory, HeldInode source, std::string path) {
   std::vector<Entry*> serial, parallel;
   for (auto& entry : directory.entries) {
@@ -223,11 +212,12 @@ Task<void> MoveByCopy::removeEntries(Entry& directory, HeldInode source, std::st
     if (!entry.isRenamed)
       (entry.made || entry.copied.nlink > 1 ? serial : parallel).push_back(&entry);
   }
-  auto count = std::min<size_t>(parallel.size(), Descent::kLanes);
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
-  for (size_t i = 0; i < count; ++i) lanes.add(removalLane(parallel, source, path));
-  co_await kj::joinPromises(lanes.finish());
-  co_await removalLane(serial, source, path);
+  auto each = [&](Entry* entry) {
+    auto inner = path + "/" + entry->name;
+    return descent_.noteResult(inner, remove(*entry, source, inner));
+  };
+  co_await descent_.forEach(parallel, Descent::kLanes, each);
+  co_await descent_.forEach(serial, 1, each);
 }
 
 Task<Errno> MoveByCopy::remove(Entry& entry, HeldInode parent, std::string path) {

@@ -63,7 +63,6 @@ class MoveByCopy {
   Task<Outcome<Spot>> unchangedSource(const Entry& entry, HeldInode parent);
   Task<Errno> remove(Entry& entry, HeldInode parent, std::string path);
   Task<void> removeEntries(Entry& directory, HeldInode source, std::string path);
-  Task<void> removalLane(std::vector<Entry*>& left, HeldInode parent, std::string path);
 
   Tree tree_;
   Vfs& vfs_;

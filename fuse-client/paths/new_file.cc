@@ -99,6 +99,12 @@ kj::Promise<Outcome<HeldInode>> makeInPlace(Tree& tree, const Spot& spot, MakeNa
   return tree.host().toTheEnd<Outcome<HeldInode>>(renamePart(tree, part, spot, make(part.name)));
 }
 
+kj::Promise<Outcome<HeldInode>> linkInPlace(Tree& tree, const Spot& spot, InodeId file) {
+  return makeInPlace(tree, spot, [&](const std::string& name) {
+    return tree.vfs().link(file, spot.directory->ino, name, tree.caller());
+  });
+}
+
 kj::Promise<Outcome<HeldInode>> copySymlink(Tree& tree, const Spot& spot, const std::string& target,
                                             uint32_t owner) {
   auto make = [&](const std::string& name) {

@@ -56,6 +56,9 @@ kj::Promise<Outcome<HeldInode>> makeInPlace(Tree& tree, const Spot& spot, MakeNa
 // For link(), symlink() or mknod() in the spot's directory, called at once: what that makes displaces
 // what the spot has. EXIST: the spot was free and is not any more.
 
+kj::Promise<Outcome<HeldInode>> linkInPlace(Tree& tree, const Spot& spot,
+                                            InodeId file);  // likewise
+
 kj::Promise<Outcome<HeldInode>> copySymlink(Tree& tree, const Spot& spot, const std::string& target,
                                             uint32_t owner);
 // As makeInPlace(). Where link_trust.h requires it, the copy has `owner` before it has that name.

@@ -4,6 +4,7 @@
 #include "common/cluster/versions.h"
 #include "common/host/descriptors.h"
 #include "common/host/launch.h"
+#include "common/host/subprocess.h"
 
 #include <fcntl.h>
 #include <kj/debug.h>
@@ -92,7 +93,7 @@ Task<void> OutgoingState::checkWith(kj::LowLevelAsyncIoProvider& io, std::string
   KJ_SYSCALL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends));
   kj::AutoCloseFd ours(ends[0]), theirs(ends[1]);
   capnp::writeMessageToFd(ours, message_);  // far smaller than the socket's buffer
-  pid_t pid = spawnWithInput({program, kCheckTakeover}, theirs);
+  pid_t pid = spawn({program, kCheckTakeover}, {.input = theirs});
   started(pid);
   theirs = nullptr;
   auto stream = io.wrapSocketFd(kj::mv(ours));

@@ -24,7 +24,7 @@ target_link_libraries(dfs_csi_messages PUBLIC ${GRPC_LINK_LIBRARIES})
 
 # It mostly waits, and -O1 compiles faster. Unoptimized precompiled headers cannot be used with it.
 add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-O1>)
-dfs_library(dfs_csi . dfs_paths dfs_csi_messages)
+dfs_library(dfs_csi . dfs_restore dfs_csi_messages)
 add_executable(dfs-csi main.cc)
 target_link_libraries(dfs-csi PRIVATE dfs_version dfs_csi)
 target_link_options(dfs-csi PRIVATE LINKER:--as-needed)

@@ -34,14 +34,10 @@ Task<Spot> VolumeDirectory::locate(std::string area, std::string name) {
 
 Task<std::vector<std::string>> VolumeDirectory::names(std::string area) {
   auto directory = co_await open(kj::mv(area));
-  DirectoryReader reader(tree_, directory);
+  auto entries = co_await listDirectory(tree_, directory);
+  check(entries.err(), "list " + path_);
   std::vector<std::string> all;
-  for (;;) {
-    auto page = co_await reader.next();
-    check(page.err(), "list " + path_);
-    if (page->empty()) break;
-    for (auto& entry : *page) all.push_back(entry.name);
-  }
+  for (auto& entry : *entries) all.push_back(entry.name);
   std::sort(all.begin(), all.end());
   co_return all;
 }

@@ -3,11 +3,11 @@
 #include "common/host/launch.h"
 #include "common/host/mount_note.h"
 #include "common/host/mounts.h"
+#include "common/host/subprocess.h"
 #include "common/program/config.h"
 #include "common/text/split.h"
 #include "tools/csi/ids.h"
 #include "tools/csi/status.h"
-#include "tools/csi/subprocess.h"
 #include "tools/csi/volume_group.h"
 
 #include <fcntl.h>
@@ -98,8 +98,8 @@ void VolumeMounts::stage(const std::string& id, const std::string& path,
   auto command = settings_.command;
   command.insert(command.end(), {path, "--subdir=" + directoryOf(id), "--option=" + options});
   for (auto& address : settings_.nameservers) command.push_back("--nameserver=" + address);
-  auto result = runSubprocess(command, settings_.timeoutMs);
-  if (result.exitCode == kExitOk) {
+  auto result = runProgram(command, settings_.timeoutMs);
+  if (result.ok()) {
     KJ_REQUIRE(isMounted(id, path),
                "the driver does not see the mount; check the mount propagation");
     return;
@@ -112,14 +112,13 @@ void VolumeMounts::stage(const std::string& id, const std::string& path,
 
 void VolumeMounts::unstage(const std::string& id, const std::string& path) const {
   if (!isMounted(id, path)) return;
-  SubprocessResult flush;
-  if (!hasDied(path))
-    flush = runSubprocess({programBeside("dfs"), "sync", path}, settings_.timeoutMs);
-  if (flush.exitCode == kExitTimeout) {
+  ProgramResult flush;
+  if (!hasDied(path)) flush = runProgram({"dfs", "sync", path}, settings_.timeoutMs);
+  if (flush.exitCode.value_or(kExitTimeout) == kExitTimeout) {
     fail(grpc::UNAVAILABLE, "volume " + id + " is not flushed yet; see `dfs status`");
   }
   unmount(id, path);
-  if (flush.exitCode != kExitOk) {
+  if (!flush.ok()) {
     fail(grpc::DATA_LOSS, "volume " + id + " is unmounted, but was not flushed: " + flush.lastLine);
   }
 }

@@ -1,9 +1,9 @@
 #include "tools/csi/volumes.h"
 
-#include "fuse-client/paths/snapshot_restore.h"
 #include "fuse-client/vfs/quotas.h"
 #include "tools/csi/ids.h"
 #include "tools/csi/status.h"
+#include "tools/restore/snapshot_restore.h"
 
 namespace dfs::csi {
 namespace {

@@ -3,7 +3,7 @@
 #include "common/program/command_failure.h"
 #include "common/text/size_text.h"
 #include "common/text/table_text.h"
-#include "tools/dfs/confirmation.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/verb.h"
 

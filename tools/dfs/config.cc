@@ -1,6 +1,7 @@
 // dfs config: checks, shows and writes the files in /etc/dfs. Each program knows its own settings, and is asked by --settings.
 
 #include "common/host/launch.h"
+#include "common/host/subprocess.h"
 #include "common/host/whole_file.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
@@ -9,10 +10,8 @@
 
 #include <kj/encoding.h>
 #include <kj/io.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cstring>
@@ -74,18 +73,8 @@ bool askProgram(const ConfigRole& role, const char* mode, std::vector<std::strin
                 int output = STDOUT_FILENO) {
   // False: it has said what is wrong.
   arguments.insert(arguments.begin(), {programBeside(role.program), "--settings", mode});
-  auto argv = argvOf(arguments);
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  KJ_DEFER(posix_spawn_file_actions_destroy(&actions));
-  posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
   std::cout.flush();
-  pid_t pid = 0;
-  int status = posix_spawn(&pid, argv[0], &actions, nullptr, argv.data(), environ);
-  if (status != 0)
-    failCommand(kExitFailed, arguments[0] + " cannot be started: " + strerror(status));
-  KJ_SYSCALL(waitpid(pid, &status, 0));
-  return status == 0;
+  return awaitExit(spawn(arguments, {.output = output})) == kExitOk;
 }
 
 int checkConfig(const ConfigRequest& request) {

@@ -1,9 +1,9 @@
 // dfs fsck: its options, steps and exit codes.
 
 #include "common/program/command_failure.h"
-#include "tools/dfs/fsck_repair.h"
-#include "tools/dfs/fsck_scan.h"
 #include "tools/fsck/output.h"
+#include "tools/fsck/repair.h"
+#include "tools/fsck/scan.h"
 
 #include <kj/debug.h>
 

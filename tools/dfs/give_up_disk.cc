@@ -1,7 +1,7 @@
 // dfs give-up-disk: a person's word that what a store served with last is lost for good.
 
 #include "common/program/command_failure.h"
-#include "tools/dfs/confirmation.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/verb.h"
 
 #include <iostream>

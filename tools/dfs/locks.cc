@@ -5,7 +5,7 @@
 #include "common/text/name_text.h"
 #include "common/text/table_text.h"
 #include "common/text/time_text.h"
-#include "tools/dfs/confirmation.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
 

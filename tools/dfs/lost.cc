@@ -3,13 +3,12 @@
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
-#include "tools/dfs/confirmation.h"
-#include "tools/dfs/lost_finder.h"
-#include "tools/dfs/lost_remover.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/place.h"
 #include "tools/files/report.h"
+#include "tools/fsck/lost_finder.h"
+#include "tools/fsck/lost_remover.h"
 
-#include <iomanip>
 #include <iostream>
 #include <memory>
 
@@ -35,14 +34,15 @@ class LostReport {
   void entry(const Loss& loss, const char* state, const char* in, const std::string& path) {
     auto called = scope_.called(path);
     if (options_.json) {
-      JsonRecord record;
-      record.text("path", called).text("state", state).text("in", in);
-      std::cout << list_.next(record.number("ino", loss.row.ino.value).number("bytes", loss.bytes));
+      JsonObject record;
+      record.update({{"path", called}, {"state", state}, {"in", in}});
+      record.update({{"ino", loss.row.ino.value}, {"bytes", loss.bytes}});
+      std::cout << list_.next(record);
     } else if (std::string_view(in) != "files") {
       return;
     } else if (!options_.nulTerminated) {
-      std::cout << std::left << std::setw(12) << state << std::right << std::setw(10)
-                << sizeText(static_cast<double>(loss.bytes)) << "  " << shown(called) << "\n";
+      std::cout << alignLeft(state, 12) << alignRight(sizeText(static_cast<double>(loss.bytes)), 10)
+                << "  " << shown(called) << "\n";
     } else if (loss.isCertain) {
       std::cout << called << '\0';
     }

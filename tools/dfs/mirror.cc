@@ -3,9 +3,9 @@
 #include "common/program/command_failure.h"
 #include "common/text/size_parser.h"
 #include "common/text/time_text.h"
-#include "tools/dfs/mirror_work.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
+#include "tools/mirror/command/mirror_work.h"
 #include "tools/mirror/source.h"
 
 #include <sys/stat.h>
@@ -79,8 +79,8 @@ int listMirrors(const Where& where, bool json) {
   JsonList records;
   std::vector<Cells> rows{{"DIRECTORY", "EVERY", "LAG", "STATE"}};
   for (auto& one : mirrors) {
-    auto record = JsonRecord().text("path", one.path).number("everySec", one.everySec);
-    record.number("lagSec", one.lagSec).flag("complete", one.complete).flag("behind", one.behind);
+    JsonObject record{{"path", one.path}, {"everySec", one.everySec}};
+    record.update({{"lagSec", one.lagSec}, {"complete", one.complete}, {"behind", one.behind}});
     if (json) std::cout << records.next(record);
     const char* state = one.behind ? "behind" : "ok";
     rows.push_back({one.path, exactDuration(one.everySec), durationText(one.lagSec),

@@ -69,17 +69,6 @@ int resumeChains(const Where& where) {
 
 }  // namespace
 
-std::set<NodeId> storesInUse(const View& view) {
-  std::set<NodeId> stores;
-  for (auto& [id, chain] : view.chains) {
-    for (auto& member : chain.members) stores.insert(member.node);
-    for (auto& stripe : chain.stripes) {
-      for (auto& member : stripe.members) stores.insert(member.node);
-    }
-  }
-  return stores;
-}
-
 int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly, bool hintsAtYes) {
   std::string text = answer.getText();
   if (answer.getErr() == Errno::BUSY) failCommand(kExitUnsafe, text + "; refused without --force");

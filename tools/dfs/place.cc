@@ -87,14 +87,6 @@ std::string defaultPlace(const Where& where) {
   return !named && dfsMountHolding(mountPath(".")) != nullptr ? "." : "/";
 }
 
-void refuseClosedSockets(const std::vector<std::string>& nameservers) {
-  if (!areClosedSockets(nameservers)) return;
-  failCommand(
-      kExitDenied,
-      "this needs root here: the cluster's sockets are closed to you. With paths inside "
-      "one mount, trash, log, restore, keep, ls, cat, info, du, quota, policy and snapshot do not");
-}
-
 Time timeCalled(const std::string& word) {
   timespec now{};
   clock_gettime(CLOCK_REALTIME, &now);

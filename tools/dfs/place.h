@@ -37,8 +37,6 @@ std::string stateCalled(const std::string& word);
 inline constexpr const char* kAtHelp =
     "Use the state at this time (2026-01-31T12:00, or an age like 2h) or in this snapshot";
 
-void refuseClosedSockets(const std::vector<std::string>& nameservers);  // throws (denied)
-
 bool inOneCluster(const Place& a, const Place& b);
 // Asks both if they name it differently. REQUIRES: this thread has no loop yet. Defined in status.cc.
 

@@ -3,7 +3,7 @@
 #include "common/program/command_failure.h"
 #include "common/text/size_parser.h"
 #include "common/text/time_text.h"
-#include "tools/dfs/confirmation.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/file_verb.h"
 
 #include <charconv>

@@ -3,11 +3,10 @@
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
-#include "tools/dfs/confirmation.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/set_aside_versions.h"
 #include "tools/files/report.h"
 
-#include <iomanip>
 #include <iostream>
 #include <memory>
 
@@ -29,14 +28,15 @@ void printSetAside(const SetAsideSurvey& survey, bool json) {
       for (const auto& place :
            version.places.empty() ? std::vector<VersionPlace>(1) : version.places) {
         if (json) {
-          JsonRecord record;
-          record.text("state", state).text("store", of.store.name).text("path", place.path);
-          record.number("ino", place.ino.value).number("offset", place.offset);
-          std::cout << list.next(record.text("block", blockFileName(version)));
+          JsonObject record;
+          record.update({{"state", state}, {"store", of.store.name}, {"path", place.path}});
+          record.update({{"ino", place.ino.value}, {"offset", place.offset}});
+          record["block"] = blockFileName(version);
+          std::cout << list.next(record);
           continue;
         }
-        std::cout << std::left << std::setw(13) << state << std::setw(12) << shown(of.store.name)
-                  << std::right << std::setw(14) << place.offset << "  "
+        std::cout << alignLeft(state, 13) << alignLeft(shown(of.store.name), 12)
+                  << alignRight(std::to_string(place.offset), 14) << "  "
                   << (place.path.empty() ? "(in no live file)" : shown(place.path)) << "\n";
       }
     }

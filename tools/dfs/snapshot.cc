@@ -1,7 +1,7 @@
 // The command line of dfs snapshot.
 
 #include "common/program/command_failure.h"
-#include "tools/dfs/confirmation.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/file_verb.h"
 
 #include <memory>

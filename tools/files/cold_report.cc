@@ -80,27 +80,26 @@ std::string coldProgressText(const DirectoryPolicy& found) {
          "\n";
 }
 
-void addColdOutlook(const PolicyPlan& plan, JsonRecord& record) {
+void addColdOutlook(const PolicyPlan& plan, JsonObject& record) {
   if (!plan.cold) return;
   auto& cold = plan.coldAfter;
-  record.number("coldSpaceBytes", cold.bytes).number("coldSpaceBytesFree", cold.bytesFree);
-  record.number("coldDiskFailures", cold.diskFailures)
-      .number("coldHostFailures", cold.hostFailures);
-  if (plan.after.hasZones) record.number("coldZoneFailures", cold.zoneFailures);
-  record.number("nameServerFailures", metadataFailures(plan));
-  record.flag("canHeal", cold.canHeal).text("coldObstacle", cold.obstacle);
+  record.update({{"coldSpaceBytes", cold.bytes}, {"coldSpaceBytesFree", cold.bytesFree}});
+  record.update({{"coldDiskFailures", cold.diskFailures}, {"coldHostFailures", cold.hostFailures}});
+  if (plan.after.hasZones) record["coldZoneFailures"] = cold.zoneFailures;
+  record["nameServerFailures"] = metadataFailures(plan);
+  record.update({{"canHeal", cold.canHeal}, {"coldObstacle", cold.obstacle}});
 }
 
-void addColdProgress(const DirectoryPolicy& found, JsonRecord& record) {
+void addColdProgress(const DirectoryPolicy& found, JsonObject& record) {
   if (found.hidesFigures) return;
   auto& [counts, obstacle, countedAgoMs] = found.coldProgress;
-  record.number("coldBytes", counts.coldBytes).signedNumber("savedBytes", counts.savedBytes);
-  record.number("waitingBytes", counts.waitingBytes);
-  record.number("returningBytes", counts.returningBytes);
-  record.number("recentBytes", counts.recentBytes);
-  record.number("openBytes", counts.openBytes);
-  record.number("skippedBytes", counts.skippedBytes);
-  record.text("heldUpBy", obstacle).number("countedAgoMs", countedAgoMs);
+  record.update({{"coldBytes", counts.coldBytes}, {"savedBytes", counts.savedBytes}});
+  record["waitingBytes"] = counts.waitingBytes;
+  record["returningBytes"] = counts.returningBytes;
+  record["recentBytes"] = counts.recentBytes;
+  record["openBytes"] = counts.openBytes;
+  record["skippedBytes"] = counts.skippedBytes;
+  record.update({{"heldUpBy", obstacle}, {"countedAgoMs", countedAgoMs}});
 }
 
 }  // namespace dfs

@@ -30,7 +30,7 @@ std::string coldProgressText(const DirectoryPolicy& found);
 
 std::string coldFigures(const DirectoryPolicy& found);  // in a few words; likewise
 
-void addColdOutlook(const PolicyPlan& plan, JsonRecord& record);
-void addColdProgress(const DirectoryPolicy& found, JsonRecord& record);
+void addColdOutlook(const PolicyPlan& plan, JsonObject& record);
+void addColdProgress(const DirectoryPolicy& found, JsonObject& record);
 
 }  // namespace dfs

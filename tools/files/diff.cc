@@ -37,12 +37,12 @@ std::string orDot(const std::string& path) {
   return path.empty() ? "." : path;
 }
 
-JsonRecord changeRecord(const PathChange& change) {
-  auto record = JsonRecord().text("change", wordsOf(change.kind).word);
-  record.text("path", orDot(change.path)).text("type", kindWord(change.attr.kind));
-  if (change.kind == PathChange::Kind::RENAMED) record.text("from", change.oldPath);
+JsonObject changeRecord(const PathChange& change) {
+  JsonObject record{{"change", wordsOf(change.kind).word}};
+  record.update({{"path", orDot(change.path)}, {"type", kindWord(change.attr.kind)}});
+  if (change.kind == PathChange::Kind::RENAMED) record["from"] = change.oldPath;
   if (change.kind == PathChange::Kind::CHANGED)
-    record.flag("contents", change.contents).flag("attributes", change.attributes);
+    record.update({{"contents", change.contents}, {"attributes", change.attributes}});
   return record;
 }
 

@@ -74,7 +74,7 @@ Task<void> Job::print(std::string text) {
   outputBroken_ = false;
 }
 
-Task<void> Job::report(bool json, const JsonRecord& record, const std::string& line) {
+Task<void> Job::report(bool json, const JsonObject& record, const std::string& line) {
   return print(json ? records_.next(record) : shown(line) + "\n");
 }
 

@@ -6,8 +6,8 @@
 // cluster or the output ends the run.
 
 #include "fuse-client/paths/recursive.h"
-#include "fuse-client/paths/settings_restorer.h"
 #include "tools/files/report.h"
+#include "tools/restore/settings_restorer.h"
 #include "tools/transfer/local.h"
 #include "tools/transfer/remote.h"
 
@@ -45,7 +45,7 @@ class Job {
   Task<void> tolerate(kj::Promise<void> part);  // of a step, which goes on if this fails
   Task<void> print(std::string text);
   // To standard output, by a thread: a pager may take longer than a session may be silent.
-  Task<void> report(bool json, const JsonRecord& record, const std::string& line);  // prints either
+  Task<void> report(bool json, const JsonObject& record, const std::string& line);  // prints either
   const char* paragraph() const { return printed_ ? "\n" : ""; }  // what begins one
 
   void succeeded() { succeeded_ = true; }

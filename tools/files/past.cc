@@ -8,6 +8,7 @@
 #include "fuse-client/paths/history.h"
 #include "fuse-client/vfs/snapshots.h"
 #include "tools/files/files.h"
+#include "tools/restore/restore.h"
 
 #include <filesystem>
 
@@ -49,13 +50,15 @@ std::string destinationOf(const PastEntry& entry, const Operand& place) {
 }
 
 std::string pastRecord(Job& job, const PastEntry& entry, const Operand& place) {
-  JsonRecord record;
-  record.text("path", place.given).attributes(entry.attr).moment("at", entry.at);
-  record.moment("since", entry.since)
-      .moment("until", entry.until)
-      .text("state", endingWord(entry.ending));
-  if (entry.ending != schema::Ending::NONE) record.number("by", entry.by);
-  if (!entry.movedTo.empty()) record.text("movedTo", destinationOf(entry, place));
+  JsonObject record;
+  record["path"] = place.given;
+  addAttributes(entry.attr, record);
+  record["at"] = jsonTime(entry.at);
+  record.update({{"since", jsonTime(entry.since)},
+                 {"until", jsonTime(entry.until)},
+                 {"state", endingWord(entry.ending)}});
+  if (entry.ending != schema::Ending::NONE) record["by"] = entry.by;
+  if (!entry.movedTo.empty()) record["movedTo"] = destinationOf(entry, place);
   return job.records().next(record);
 }
 
@@ -256,7 +259,7 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
             ": something else is in its place; move that away, or restore --to another name");
   }
   if (err != Errno::OK) failPast(operand.given, options.at, err);
-  auto record = JsonRecord().text("path", place.given).number("restored", tally.entries());
+  JsonObject record{{"path", place.given}, {"restored", tally.entries()}};
   if (options.json) co_return co_await job.print(job.records().next(record));
   auto text = shown(place.given) + ": " + entriesText(tally.entries()) + " restored";
   if (tally.entries() == 0 && job.exitCode() == kExitOk) {
@@ -272,12 +275,12 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
 }
 
 Task<void> purgeTrash(Job& job, const FileOptions& options, Operand operand) {
-  auto record = JsonRecord().text("path", operand.given);
+  JsonObject record{{"path", operand.given}};
   auto text = shown(operand.given) + ": ";
   if (options.yes) {
     auto done = co_await ofPast<Past::Purged>(
         job, purgePast(job.tree(), operand.path, options.before), operand);
-    record.number("purged", done.purged).number("denied", done.denied);
+    record.update({{"purged", done.purged}, {"denied", done.denied}});
     text += entriesText(done.purged) + " purged\n";
     if (done.purged > 0) job.succeeded();
     if (done.denied > 0) {
@@ -289,7 +292,7 @@ Task<void> purgeTrash(Job& job, const FileOptions& options, Operand operand) {
     uint64_t due = 0;
     for (auto& item : trash.items)
       due += options.before == Time() || item.entry.until < options.before;
-    record.number("purged", 0).number("inTrash", due);
+    record.update({{"purged", 0}, {"inTrash", due}});
     text += "up to " + entriesText(due) +
             " in the trash, and old versions, would be removed permanently\n" + kPlanOnly;
   }
@@ -306,11 +309,11 @@ Task<void> keepPast(Job& job, const FileOptions& options, Operand operand) {
   if (options.enforce) co_await mentionSnapshots(job, operand, directory->ino);
   if (!options.json)
     co_return co_await job.print(shown(operand.given) + ": " + ruleText(rule) + "\n");
-  auto record = JsonRecord().text("path", operand.given).number("days", rule.days);
-  record.number("minAgeSec", rule.minAgeSec)
-      .flag("inherited", rule.inherited)
-      .moment("since", rule.since)
-      .flag("enforced", rule.enforced.value_or(false));
+  JsonObject record{{"path", operand.given}, {"days", rule.days}};
+  record.update({{"minAgeSec", rule.minAgeSec},
+                 {"inherited", rule.inherited},
+                 {"since", jsonTime(rule.since)},
+                 {"enforced", rule.enforced.value_or(false)}});
   co_await job.print(job.records().next(record));
 }
 

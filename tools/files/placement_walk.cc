@@ -1,6 +1,8 @@
 #include "tools/files/placement_walk.h"
 
 #include "common/text/size_text.h"
+#include "fuse-client/paths/descent.h"
+#include "fuse-client/paths/tree_iterator.h"
 
 namespace dfs {
 namespace {
@@ -9,42 +11,40 @@ constexpr size_t kLinkedFilesMax = 1U << 20;
 
 }  // namespace
 
-PlacementWalk::PlacementWalk(Job& job, Operand top)
-    : job_(job), top_(kj::mv(top)), descent_(job.tree(), deaf_) {}
+PlacementWalk::PlacementWalk(Job& job, Operand top) : job_(job), top_(kj::mv(top)) {}
 
 void PlacementWalk::failed(const std::string& path, Errno err) {
   if (!hasVanished(err)) skipped(top_.below(path), errorText(err));
 }
 
-Task<Errno> PlacementWalk::examine(HeldInode file, std::string path) {
-  if (!file.isFile() || isStopped()) co_return Errno::OK;
+Task<void> PlacementWalk::examine(HeldInode file, std::string path) {
+  if (isStopped()) co_return;
   auto placement =
       co_await job_.remote().answered(job_.tree().vfs().policies().placement(file->ino));
-  if (!placement.ok()) {
-    failed(path, placement.err());
-    co_return Errno::OK;
-  }
+  if (!placement.ok()) co_return failed(path, placement.err());
   if (placement->misplacedBytes > 0 && file->nlink > 1) {
-    if (linked_.contains(file->ino)) co_return Errno::OK;
+    if (linked_.contains(file->ino)) co_return;
     if (linked_.size() < kLinkedFilesMax) linked_.insert(file->ino);
   }
   co_await found(file, *placement, top_.below(path));
-  co_return Errno::OK;
 }
 
-Task<void> PlacementWalk::descend(HeldInode directory, std::string path, uint32_t depth) {
-  if (depth > kTreeDepthMax) co_return failed(path, Errno::NAME_TOO_LONG);
-  Descent::Visit visit = [this](const TreeEntry& entry, const std::string& inner) {
-    return kj::Promise<Errno>(examine(entry.inode, inner));
-  };
-  DirectoryReader reader(job_.tree(), directory, DirectoryReader::Entries::AS_SAVED);
-  while (!isStopped()) {
-    auto page = co_await job_.remote().answered<Outcome<std::vector<TreeEntry>>>(reader.next());
-    if (!page.ok()) co_return failed(path, page.err());
-    if (page->empty()) co_return;
-    auto directories = co_await descent_.visitFiles(kj::mv(*page), path, visit);
-    for (auto& inner : directories)
-      co_await descend(inner.inode, std::string(path).append("/").append(inner.name), depth + 1);
+Task<void> PlacementWalk::through(HeldInode top) {
+  constexpr size_t kBatchFiles = 256;
+  using Next = Outcome<std::optional<TreeIterator::Entry>>;
+  TreeIterator entries(job_.tree(), top, DirectoryReader::Entries::AS_SAVED);
+  for (bool more = true; more && !isStopped();) {
+    std::vector<TreeIterator::Entry> files;
+    while (more && files.size() < kBatchFiles) {
+      auto next = co_await job_.remote().answered<Next>(entries.next());
+      if (!next.ok()) failed(entries.failedPath(), next.err());
+      more = !next.ok() || next->has_value();
+      if (next.ok() && more && (*next)->spot.inode->isFile()) files.push_back(kj::mv(**next));
+    }
+    auto each = [this, &files](size_t index) -> kj::Promise<void> {
+      return examine(*files[index].spot.inode, files[index].path);
+    };
+    co_await forEachIndex(files.size(), Descent::kLanes, each);
   }
 }
 

@@ -7,7 +7,6 @@
 //   2. Memory grows with the depth of the tree, not with its size.
 // Errors: those of one entry go to skipped(); those of the cluster are thrown.
 
-#include "fuse-client/paths/descent.h"
 #include "fuse-client/vfs/policies.h"
 #include "tools/files/job.h"
 
@@ -21,7 +20,7 @@ class PlacementWalk {
  public:
   PlacementWalk(Job& job, Operand top);
   virtual ~PlacementWalk() noexcept(false) = default;
-  Task<void> through(HeldInode top) { return descend(kj::mv(top), "", 0); }  // once
+  Task<void> through(HeldInode top);  // once
 
  protected:
   virtual kj::Promise<void> found(HeldInode file, FilePlacement placement, Operand name) = 0;
@@ -34,12 +33,9 @@ class PlacementWalk {
   const Operand top_;
 
  private:
-  Task<void> descend(HeldInode directory, std::string path, uint32_t depth);
-  Task<Errno> examine(HeldInode file, std::string path);
+  Task<void> examine(HeldInode file, std::string path);
   void failed(const std::string& path, Errno err);
 
-  TreeObserver deaf_;  // no error reaches the descent, which would end at some
-  Descent descent_;
   std::set<InodeId> linked_;
 };
 

@@ -41,28 +41,31 @@ std::string outlookText(const Operand& operand, const PolicyPlan& plan) {
   return text + coldOutlookText(plan);
 }
 
-JsonRecord policyRecord(const std::string& path, StoragePolicy policy, ColdRule cold) {
-  auto record = JsonRecord().text("path", path).number("replicas", policy.replicas);
-  record.text("class", className(policy.storageClass));
-  return record.text("cold", coldName(cold.code)).number("afterSec", cold.afterSec);
+JsonObject policyRecord(const std::string& path, StoragePolicy policy, ColdRule cold) {
+  JsonObject record{{"path", path}, {"replicas", policy.replicas}};
+  record["class"] = className(policy.storageClass);
+  record.update({{"cold", coldName(cold.code)}, {"afterSec", cold.afterSec}});
+  return record;
 }
 
-JsonRecord outlookRecord(const Operand& operand, const PolicyPlan& plan) {
+JsonObject outlookRecord(const Operand& operand, const PolicyPlan& plan) {
   auto& outlook = plan.after;
   auto record = policyRecord(operand.given, plan.policy, plan.cold);
-  record.number("effectiveReplicas", outlook.replicas);
-  record.number("bytes", outlook.bytes).number("bytesFree", outlook.bytesFree);
-  record.number("diskFailures", outlook.diskFailures).number("hostFailures", outlook.hostFailures);
-  if (outlook.hasZones) record.number("zoneFailures", outlook.zoneFailures);
+  record["effectiveReplicas"] = outlook.replicas;
+  record.update({{"bytes", outlook.bytes}, {"bytesFree", outlook.bytesFree}});
+  record.update({{"diskFailures", outlook.diskFailures}, {"hostFailures", outlook.hostFailures}});
+  if (outlook.hasZones) record["zoneFailures"] = outlook.zoneFailures;
   addColdOutlook(plan, record);
-  return record.text("obstacle", outlook.obstacle);
+  record["obstacle"] = outlook.obstacle;
+  return record;
 }
 
-JsonRecord withScanResult(JsonRecord record, const DirectoryPolicy& found) {
-  record.number("misplacedBytes", found.misplacedBytes);
-  record.number("underReplicatedBytes", found.underReplicatedBytes);
+JsonObject withScanResult(JsonObject record, const DirectoryPolicy& found) {
+  record["misplacedBytes"] = found.misplacedBytes;
+  record["underReplicatedBytes"] = found.underReplicatedBytes;
   addColdProgress(found, record);
-  return record.flag("scanned", found.isScanned);
+  record["scanned"] = found.isScanned;
+  return record;
 }
 
 void hideFigures(DirectoryPolicy& found) {  // as the name server does in a list
@@ -161,7 +164,7 @@ Task<void> changePolicy(Job& job, const FileOptions& options, Operand operand, b
 
   auto unconverted = co_await unconvertedAtMost(job, directory->ino, old, plan, operand);
   auto record = outlookRecord(operand, plan);
-  record.number("unconvertedBytesMax", unconverted);
+  record["unconvertedBytesMax"] = unconverted;
   auto text = job.paragraph() + outlookText(operand, plan);
   if (unconverted > 0) {
     text += "  up to " + amountOf(unconverted) + " of existing data is not converted yet: run " +
@@ -249,8 +252,9 @@ Task<void> showPolicy(Job& job, const FileOptions& options, Operand operand) {
   if (!isDefault) source = co_await pathOfAncestor(job, directory, operand, found.directory);
   if (options.json) {
     auto record = withScanResult(outlookRecord(operand, plan), found);
-    record.flag("default", isDefault).flag("own", found.directory == directory->ino);
-    co_return co_await job.print(job.records().next(record.text("source", source)));
+    record.update({{"default", isDefault}, {"own", found.directory == directory->ino}});
+    record["source"] = source;
+    co_return co_await job.print(job.records().next(record));
   }
   if (isDefault) source = "no directory: this is the default";
   if (source.empty()) source = "a directory above the root of this mount";
@@ -282,7 +286,8 @@ Task<void> listPolicies(Job& job, const FileOptions& options, Operand operand) {
     auto& obstacle = obstacles[one.policy];
     auto path = operand.below(one.path.empty() ? "" : "/" + one.path).given;
     if (options.json) {
-      auto record = policyRecord(path, one.policy, one.cold).text("obstacle", obstacle);
+      auto record = policyRecord(path, one.policy, one.cold);
+      record["obstacle"] = obstacle;
       text += job.records().next(withScanResult(record, one));
     } else {
       if (!obstacle.empty()) unmet.push_back(kj::str(path, ": not met: ", obstacle));

@@ -337,11 +337,11 @@ Task<void> applyPolicies(Job& job, const FileOptions& options, Operand operand) 
     job.failed(kExitPartial, survey.unseenText());
   }
   if (!converts && !options.json) co_return;
-  auto record = JsonRecord().text("path", operand.given).number("files", survey.files);
-  record.number("bytes", survey.bytes).number("underReplicatedBytes", survey.underReplicatedBytes);
-  record.number("convertedFiles", conversion.files).number("convertedBytes", conversion.bytes);
-  record.number("skipped", conversion.skippedEntries);
-  record.texts("skippedPaths", conversion.skippedPaths);
+  JsonObject record{{"path", operand.given}, {"files", survey.files}};
+  record.update({{"bytes", survey.bytes}, {"underReplicatedBytes", survey.underReplicatedBytes}});
+  record.update({{"convertedFiles", conversion.files}, {"convertedBytes", conversion.bytes}});
+  record["skipped"] = conversion.skippedEntries;
+  record["skippedPaths"] = conversion.skippedPaths;
   auto text = operand.given + ": " + counted(conversion.files, "file", "files") + " (" +
               sizeText(static_cast<double>(conversion.bytes)) + ") converted";
   if (conversion.skippedEntries > 0)

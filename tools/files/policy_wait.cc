@@ -47,7 +47,7 @@ class PolicyWait {
       : job_(job), options_(options), operand_(kj::mv(operand)), leader_(job.remote()) {}
 
   Task<void> run(HeldInode top);  // throws unless the policies are met in the end
-  JsonRecord record() const;
+  JsonObject record() const;
 
  private:
   Task<void> walk(HeldInode top);
@@ -197,14 +197,15 @@ Task<void> PolicyWait::run(HeldInode top) {
   }
 }
 
-JsonRecord PolicyWait::record() const {
-  auto record = JsonRecord().text("path", operand_.given);
+JsonObject PolicyWait::record() const {
+  JsonObject record{{"path", operand_.given}};
   if (survey_.get() == nullptr) return record;
-  record.number("files", survey_->files).number("bytes", survey_->bytes);
-  record.number("underReplicatedBytes", survey_->underReplicatedBytes);
-  record.number("coldBytes", cold_.counts.coldBytes).number("dueBytes", cold_.counts.dueBytes());
-  record.flag("awaitsStripes", awaitsStripes());
-  return record.number("incompleteChains", chains_).flag("applyRunning", isApplyRunning_);
+  record.update({{"files", survey_->files}, {"bytes", survey_->bytes}});
+  record["underReplicatedBytes"] = survey_->underReplicatedBytes;
+  record.update({{"coldBytes", cold_.counts.coldBytes}, {"dueBytes", cold_.counts.dueBytes()}});
+  record["awaitsStripes"] = awaitsStripes();
+  record.update({{"incompleteChains", chains_}, {"applyRunning", isApplyRunning_}});
+  return record;
 }
 
 }  // namespace
@@ -215,7 +216,8 @@ Task<void> awaitPolicies(Job& job, const FileOptions& options, Operand operand) 
   auto failure = co_await attempt(kj::Promise<void>(wait.run(top)));
   bool isMet = failure == nullptr;
   if (isMet || options.json) {
-    auto record = wait.record().flag("met", isMet);
+    auto record = wait.record();
+    record["met"] = isMet;
     co_await job.report(options.json, record, operand.given + ": all files meet their policies");
   }
   KJ_IF_MAYBE(e, failure) job.failed(exitCodeOf(*e), sentenceOfFailure(*e));

@@ -48,14 +48,14 @@ Task<void> printQuotas(Job& job, bool json, const std::vector<DirectoryUsage>& q
   for (size_t i = 0; i < quotas.size(); ++i) {
     auto& quota = quotas[i];
     if (json) {
-      auto record = JsonRecord().text("path", quota.path);
-      record.number("bytes", quota.used.bytes).number("inodes", quota.used.inodes);
-      record.number("limitBytes", quota.limit.bytes).number("limitInodes", quota.limit.inodes);
-      record.number("metadataBytes", quota.metadataBytes);
-      record.number("limitMetadataBytes", quota.metadataLimitBytes);
-      record.flag("complete", quota.complete).flag("enclosing", i >= firstEnclosing);
-      record.flag("default", quota.isDefault).number("eachLimitBytes", quota.eachLimit.bytes);
-      record.number("eachLimitInodes", quota.eachLimit.inodes);
+      JsonObject record{{"path", quota.path}};
+      record.update({{"bytes", quota.used.bytes}, {"inodes", quota.used.inodes}});
+      record.update({{"limitBytes", quota.limit.bytes}, {"limitInodes", quota.limit.inodes}});
+      record["metadataBytes"] = quota.metadataBytes;
+      record["limitMetadataBytes"] = quota.metadataLimitBytes;
+      record.update({{"complete", quota.complete}, {"enclosing", i >= firstEnclosing}});
+      record.update({{"default", quota.isDefault}, {"eachLimitBytes", quota.eachLimit.bytes}});
+      record["eachLimitInodes"] = quota.eachLimit.inodes;
       records += job.records().next(record);
     } else {
       rows.push_back(quotaRow(quota));

@@ -26,11 +26,12 @@ Task<Listed> listed(Job& job, HeldInode inode, std::string name) {
   co_return one;
 }
 
-JsonRecord recordOf(const Listed& one, const Operand& place) {
-  JsonRecord record;
-  record.text("path", place.given).text("name", baseName(place.path)).attributes(one.attr);
-  record.number("inode", one.attr.ino.value).number("links", one.attr.nlink);
-  if (!one.target.empty()) record.text("target", one.target);
+JsonObject recordOf(const Listed& one, const Operand& place) {
+  JsonObject record;
+  record.update({{"path", place.given}, {"name", baseName(place.path)}});
+  addAttributes(one.attr, record);
+  record.update({{"inode", one.attr.ino.value}, {"links", one.attr.nlink}});
+  if (!one.target.empty()) record["target"] = one.target;
   return record;
 }
 
@@ -75,8 +76,8 @@ Task<DirectoryContents> listContents(Job& job, const FileOptions& options, HeldI
   co_return kj::mv(contents);
 }
 
-Task<void> listDirectory(Job& job, const FileOptions& options, HeldInode directory, Operand place,
-                         uint32_t depth) {
+Task<void> printDirectory(Job& job, const FileOptions& options, HeldInode directory, Operand place,
+                          uint32_t depth) {
   if (depth > kTreeDepthMax) failErrno(place.given, Errno::NAME_TOO_LONG);
   auto contents = co_await listContents(job, options, directory, place);
   std::string text;
@@ -94,7 +95,7 @@ Task<void> listDirectory(Job& job, const FileOptions& options, HeldInode directo
   co_await job.print(kj::mv(text) + tableText(kj::mv(rows), kSizeColumn));
   job.succeeded();
   for (auto& [name, inner] : contents.directories) {
-    co_await job.tolerate(listDirectory(job, options, inner, place.below("/" + name), depth + 1));
+    co_await job.tolerate(printDirectory(job, options, inner, place.below("/" + name), depth + 1));
   }
 }
 
@@ -150,7 +151,7 @@ Task<void> listFiles(Job& job, const FileOptions& options, Operand operand) {
     if (behind.ok()) inode = *behind;
   }
   if (inode.isDirectory() && !options.itself)
-    co_return co_await listDirectory(job, options, inode, operand, 0);
+    co_return co_await printDirectory(job, options, inode, operand, 0);
   auto one = co_await listed(job, inode, operand.given);
   auto text = options.json ? job.records().next(recordOf(one, operand))
                            : tableText({rowOf(job, options, one)});
@@ -167,9 +168,10 @@ Task<void> describeFile(Job& job, const FileOptions& options, Operand operand) {
   auto list = listEntries(job, acl);
   if (!options.json) co_return co_await job.print(description(job, one, list, names));
   auto record = recordOf(one, operand);
-  record.number("allocatedBytes", inode->allocated).moment("created", inode->btime);
-  record.moment("changed", inode->ctime).moment("accessed", inode->atime);
-  co_await job.print(job.records().next(record.texts("access", list).texts("attributes", names)));
+  record.update({{"allocatedBytes", inode->allocated}, {"created", jsonTime(inode->btime)}});
+  record.update({{"changed", jsonTime(inode->ctime)}, {"accessed", jsonTime(inode->atime)}});
+  record.update({{"access", list}, {"attributes", names}});
+  co_await job.print(job.records().next(record));
 }
 
 Task<void> printFile(Job& job, const FileOptions& options, Operand operand) {

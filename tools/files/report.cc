@@ -6,7 +6,6 @@
 
 #include <grp.h>
 #include <pwd.h>
-#include <nlohmann/json.hpp>
 
 #include <ctime>
 
@@ -78,30 +77,21 @@ const std::string& OwnerNames::group(uint32_t gid) {
   return name = known != nullptr ? known->gr_name : std::to_string(gid);
 }
 
-JsonRecord& JsonRecord::add(const char* key, const std::string& json) {
-  members_.append(members_.empty() ? "\"" : ",\"").append(key).append("\":").append(json);
-  return *this;
+JsonObject jsonTime(Time time) {
+  return time == Time() ? JsonObject() : JsonObject(exactTime(time));
 }
 
-JsonRecord& JsonRecord::text(const char* key, const std::string& value) {
-  return add(key, dumped(nlohmann::json(value)));
+void addAttributes(const Attr& attr, JsonObject& record) {
+  record.update({{"kind", kindWord(attr.kind)},
+                 {"bytes", attr.size},
+                 {"mode", octalMode(attr)},
+                 {"uid", attr.uid},
+                 {"gid", attr.gid},
+                 {"modified", exactTime(attr.mtime)}});
 }
 
-JsonRecord& JsonRecord::texts(const char* key, const std::vector<std::string>& values) {
-  return add(key, dumped(nlohmann::json(values)));
-}
-
-JsonRecord& JsonRecord::moment(const char* key, Time value) {
-  return value == Time() ? add(key, "null") : text(key, exactTime(value));
-}
-
-JsonRecord& JsonRecord::attributes(const Attr& attr) {
-  text("kind", kindWord(attr.kind)).number("bytes", attr.size).text("mode", octalMode(attr));
-  return number("uid", attr.uid).number("gid", attr.gid).text("modified", exactTime(attr.mtime));
-}
-
-std::string JsonList::next(const JsonRecord& record) {
-  return (std::exchange(begun_, true) ? "," : kListBegin) + ("\n" + record.json());
+std::string JsonList::next(const JsonObject& record) {
+  return (std::exchange(begun_, true) ? "," : kListBegin) + ("\n" + dumped(record));
 }
 
 std::string JsonList::end() const {

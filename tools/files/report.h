@@ -6,6 +6,8 @@
 #include "common/text/table_text.h"
 #include "fuse-client/vfs/vfs.h"
 
+#include <nlohmann/json.hpp>
+
 #include <map>
 #include <string>
 #include <vector>
@@ -28,29 +30,14 @@ class OwnerNames {
   std::map<uint32_t, std::string> users_, groups_;
 };
 
-class JsonRecord {
-  // An object whose members stand in the order in which they were added.
- public:
-  JsonRecord& text(const char* key, const std::string& value);
-  JsonRecord& texts(const char* key, const std::vector<std::string>& values);
-  JsonRecord& number(const char* key, uint64_t value) { return add(key, std::to_string(value)); }
-  JsonRecord& signedNumber(const char* key, int64_t value) {
-    return add(key, std::to_string(value));
-  }
-  JsonRecord& flag(const char* key, bool value) { return add(key, value ? "true" : "false"); }
-  JsonRecord& moment(const char* key, Time value);  // zero: null
-  JsonRecord& attributes(const Attr& attr);
-  std::string json() const { return "{" + members_ + "}"; }
-
- private:
-  JsonRecord& add(const char* key, const std::string& json);
-  std::string members_;
-};
+using JsonObject = nlohmann::ordered_json;
+JsonObject jsonTime(Time time);  // zero: null
+void addAttributes(const Attr& attr, JsonObject& record);
 
 class JsonList {
   // {"schema":1,"entries":[...]} in pieces, a record to a line.
  public:
-  std::string next(const JsonRecord& record);
+  std::string next(const JsonObject& record);
   std::string end() const;
 
  private:

@@ -5,12 +5,12 @@
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
 #include "fuse-client/paths/directory_reader.h"
-#include "fuse-client/paths/restore_target.h"
-#include "fuse-client/paths/snapshot_restore.h"
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/quotas.h"
 #include "tools/files/files.h"
 #include "tools/files/refusal.h"
+#include "tools/restore/restore_target.h"
+#include "tools/restore/snapshot_restore.h"
 
 #include <sys/stat.h>
 
@@ -112,10 +112,8 @@ Task<Spot> emptyTarget(Job& job, Operand place) {
   if (job.tree().isPast(spot.inode ? **spot.inode : *spot.directory))
     failErrno(place.given, Errno::RO_FS);
   if (!spot.inode) co_return spot;
-  DirectoryReader reader(job.tree(), *spot.inode);
-  auto page = co_await job.remote().must(reader.next(), place.given);
-  if (!page.empty())
-    failCommand(kExitFailed, place.given + " is not empty; use --to with a new name");
+  bool isEmpty = co_await job.remote().must(isEmptyDirectory(job.tree(), *spot.inode), place.given);
+  if (!isEmpty) failCommand(kExitFailed, place.given + " is not empty; use --to with a new name");
   co_return spot;
 }
 
@@ -181,9 +179,9 @@ Task<void> previewRollback(Job& job, const FileOptions& options, Operand place, 
   if (!options.target)
     co_await tally.restoreSettings(SettingsRestorer::Mode::PREVIEW, options.quiet);
   auto removed = paths["remove"].size(), restored = changes.size() - removed;
-  auto record = JsonRecord().text("path", place.given).number("restored", restored);
-  record.number("removed", removed).flag("dryRun", true);
-  for (auto* verb : kVerbs) record.texts(verb, paths[verb]);
+  JsonObject record{{"path", place.given}, {"restored", restored}};
+  record.update({{"removed", removed}, {"dryRun", true}});
+  for (auto* verb : kVerbs) record[verb] = paths[verb];
   co_await job.report(options.json, record,
                       place.given + ": " + entriesText(restored) + " would be restored, " +
                           std::to_string(removed) + " removed; nothing was changed");
@@ -196,8 +194,9 @@ Task<void> rollBack(Job& job, const FileOptions& options, Operand place, HeldIno
   if (!options.target) co_await tally.restoreSettings(SettingsRestorer::Mode::APPLY, options.quiet);
   explainRollbackFailure(place, err);
   if (options.quiet && !options.json) co_return;
-  auto record = JsonRecord().text("path", place.given).number("restored", tally.entries());
-  co_await job.report(options.json, record.number("removed", tally.entriesPruned()),
+  JsonObject record{{"path", place.given}, {"restored", tally.entries()}};
+  record["removed"] = tally.entriesPruned();
+  co_await job.report(options.json, record,
                       place.given + ": " + entriesText(tally.entries()) + " restored, " +
                           std::to_string(tally.entriesPruned()) + " removed");
 }

@@ -14,12 +14,13 @@
 namespace dfs {
 namespace {
 
-JsonRecord snapshotRecord(const SnapshotInfo& one, const Operand& place) {
-  auto record = JsonRecord().text("path", place.given).text("name", one.name).number("id", one.id);
-  record.moment("created", one.created).number("uid", one.uid).number("everySec", one.everySec);
-  record.flag("held", one.onHold).flag("pinned", one.inUse);
-  record.number("bytes", one.size.bytes).number("inodes", one.size.inodes);
-  return record.number("heldBytes", one.heldBytes).flag("directoryRemoved", one.directoryRemoved);
+JsonObject snapshotRecord(const SnapshotInfo& one, const Operand& place) {
+  JsonObject record{{"path", place.given}, {"name", one.name}, {"id", one.id}};
+  record.update({{"created", jsonTime(one.created)}, {"uid", one.uid}, {"everySec", one.everySec}});
+  record.update({{"held", one.onHold}, {"pinned", one.inUse}});
+  record.update({{"bytes", one.size.bytes}, {"inodes", one.size.inodes}});
+  record.update({{"heldBytes", one.heldBytes}, {"directoryRemoved", one.directoryRemoved}});
+  return record;
 }
 
 const char* snapshotState(const SnapshotInfo& one) {
@@ -77,7 +78,7 @@ Task<void> takeSnapshot(Job& job, const FileOptions& options, Operand operand) {
   std::vector<std::string> suspended;
   for (const auto& path : made->suspendedPaths)
     suspended.push_back(operand.below("/" + path).given);
-  record.number("suspendedFiles", made->suspendedFiles).texts("suspendedPaths", suspended);
+  record.update({{"suspendedFiles", made->suspendedFiles}, {"suspendedPaths", suspended}});
   co_await job.report(options.json, record, line);
   if (made->suspendedFiles == 0) co_return;
   job.progress().say("warning: the snapshot lacks the latest writes to " +
@@ -108,7 +109,9 @@ Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand) 
     }
     auto place = enclosing ? operand : operand.below(one.path);
     if (options.json) {
-      text += job.records().next(snapshotRecord(one, place).flag("enclosing", enclosing));
+      auto record = snapshotRecord(one, place);
+      record["enclosing"] = enclosing;
+      text += job.records().next(record);
       continue;
     }
     rows.push_back(
@@ -163,8 +166,9 @@ Task<void> scheduleSnapshots(Job& job, const FileOptions& options, Operand opera
       continue;
     }
     any = true;
-    auto record = JsonRecord().text("path", operand.given).number("everySec", one.everySec);
-    co_await job.report(options.json, record.number("keep", one.keep).flag("paused", one.paused),
+    JsonObject record{{"path", operand.given}, {"everySec", one.everySec}};
+    record.update({{"keep", one.keep}, {"paused", one.paused}});
+    co_await job.report(options.json, record,
                         operand.given + ": a snapshot every " + exactDuration(one.everySec) +
                             ", keeping " + std::to_string(one.keep) +
                             (one.paused ? " (paused by an enforced retention rule)" : ""));

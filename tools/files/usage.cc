@@ -31,23 +31,20 @@ class UsageReport {
 };
 
 Task<void> UsageReport::print(const Operand& place, Usage used, std::optional<uint32_t> owner) {
-  auto record = JsonRecord().text("path", place.given).number("bytes", used.bytes);
+  JsonObject record{{"path", place.given}, {"bytes", used.bytes}};
   std::ostringstream line;
-  if (options_.exactBytes) {
-    line << std::setw(15) << used.bytes;
-  } else {
-    line << std::setw(9) << sizeText(static_cast<double>(used.bytes));
-  }
-  line << " " << std::setw(10) << used.inodes;
+  line << (options_.exactBytes ? alignRight(std::to_string(used.bytes), 15)
+                               : alignRight(sizeText(static_cast<double>(used.bytes)), 9))
+       << " " << alignRight(std::to_string(used.inodes), 10);
   if (options_.ofHistory) {
     line << (used.inodes == 1 ? " entry    " : " entries  ");
   } else {
     line << (used.inodes == 1 ? " inode   " : " inodes  ");
   }
-  record.number(options_.ofHistory ? "entries" : "inodes", used.inodes);
+  record[options_.ofHistory ? "entries" : "inodes"] = used.inodes;
   if (owner) {
-    record.number("uid", *owner).text("user", job_.owners().user(*owner));
-    line << std::left << std::setw(10) << job_.owners().user(*owner) << "  ";
+    record.update({{"uid", *owner}, {"user", job_.owners().user(*owner)}});
+    line << alignLeft(job_.owners().user(*owner), 10) << "  ";
   }
   job_.succeeded();
   return job_.report(options_.json, record, line.str() + place.given);

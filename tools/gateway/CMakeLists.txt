@@ -6,7 +6,7 @@ set_target_properties(PkgConfig::ARCHIVE PROPERTIES INTERFACE_LINK_OPTIONS LINKE
 
 dfs_library(dfs_http http dfs_page dfs_common PkgConfig::EXPAT)
 dfs_library(dfs_gateway_state state dfs_http dfs_paths)
-dfs_library(dfs_routes routes dfs_gateway_state PkgConfig::ARCHIVE)
+dfs_library(dfs_routes routes dfs_gateway_state dfs_restore PkgConfig::ARCHIVE)
 dfs_library(dfs_gateway . dfs_routes)
 
 dfs_program(dfs-http main.cc dfs_gateway)

@@ -249,10 +249,9 @@ Task<bool> MirrorCopy::revertTo(SnapshotInfo copy) {
 // --- changing direction ---
 
 Task<bool> MirrorCopy::isEmpty(HeldInode top) {
-  DirectoryReader reader(directory_.tree(), kj::mv(top));
-  auto entries = co_await reader.next();
-  check(entries.err());
-  co_return entries->empty();
+  auto result = co_await isEmptyDirectory(directory_.tree(), kj::mv(top));
+  check(result.err());
+  co_return *result;
 }
 
 Task<bool> MirrorCopy::hasDiverged(uint64_t identity, bool isBase, MirrorObserver& observer) {

@@ -1,19 +1,17 @@
 #include "tools/mirror/ssh.h"
 
-#include "common/host/launch.h"
+#include "common/host/subprocess.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/shell_text.h"
 #include "common/text/split.h"
 
 #include <signal.h>
-#include <spawn.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
-#include <cstring>
 #include <regex>
 
 namespace dfs {
@@ -31,29 +29,10 @@ std::array<kj::AutoCloseFd, 2> socketPair() {
 pid_t spawnSsh(const std::vector<std::string>& arguments, int stream, int errors) {
   const char* command = getenv("DFS_SSH");
   if (command == nullptr || *command == '\0') command = "ssh";
-  std::vector<std::string> words{"sh", "-c", "exec " + std::string(command) + " \"$@\"", "ssh"};
+  std::vector<std::string> words{"/bin/sh", "-c", "exec " + std::string(command) + " \"$@\"",
+                                 "ssh"};
   words.insert(words.end(), arguments.begin(), arguments.end());
-
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  KJ_DEFER(posix_spawn_file_actions_destroy(&actions));
-  posix_spawn_file_actions_adddup2(&actions, stream, STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, stream, STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, errors, STDERR_FILENO);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  KJ_DEFER(posix_spawnattr_destroy(&attributes));
-  sigset_t signals;
-  sigemptyset(&signals);
-  posix_spawnattr_setsigmask(&attributes, &signals);
-  sigaddset(&signals, SIGPIPE);
-  posix_spawnattr_setsigdefault(&attributes, &signals);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-  pid_t pid = 0;
-  int error = posix_spawn(&pid, "/bin/sh", &actions, &attributes, argvOf(words).data(), environ);
-  if (error != 0)
-    failCommand(kExitFailed, std::string("ssh cannot be started: ") + strerror(error));
-  return pid;
+  return spawn(words, {stream, stream, errors});
 }
 
 }  // namespace

@@ -9,7 +9,6 @@ namespace dfs {
 
 using EntryVisitor = kj::Function<kj::Promise<Errno>(const Spot& spot, const std::string& path)>;
 Task<Errno> visitAllBelow(Tree& tree, HeldInode top, EntryVisitor visit);
-// A page of entries at once, and directories before their contents. path: "/a/b", cut at
-// kTargetBytesMax. The visitor may remove any entry but a directory.
+// Many entries at once. path: as in TreeIterator. The visitor may remove any entry but a directory.
 
 }  // namespace dfs

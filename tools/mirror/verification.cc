@@ -4,8 +4,8 @@
 #include "common/posix/touched.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
-#include "fuse-client/paths/directory_reader.h"
 #include "fuse-client/paths/snapshot_use.h"
+#include "fuse-client/paths/tree_iterator.h"
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/wire_forms.h"
 #include "tools/mirror/inode_forms.h"
@@ -169,38 +169,20 @@ class CopyVerifier {
 }  // namespace
 
 Task<void> sendEntries(MirrorDirectory& directory, SnapshotInfo snapshot, MirrorChannel& channel) {
-  struct Level {
-    std::string path;
-    DirectoryReader reader;
-    std::vector<TreeEntry> page;
-  };
   SnapshotUse use(directory.tree());
   auto top = co_await enterPinned(directory, kj::mv(snapshot), use);
-  std::deque<Level> levels;
-  for (std::optional<TreeEntry> next = TreeEntry{"", top}; next;) {
-    auto path = levels.empty() ? directory.label() : pathBelow(levels.back().path, next->name);
+  TreeIterator entries(directory.tree(), top);
+  for (std::optional next = TreeIterator::Entry{{top, "", top}, "", 0}; next;) {
     OutgoingMirrorMessage message;
     auto entry = message.root().initEntry();
-    entry.setDepth(levels.size());
-    entry.setName(dataOf(next->name));
-    auto err = co_await describeEntry(directory.tree(), next->inode, entry);
-    if (err != Errno::OK) failInMirror(path, err);
+    entry.setDepth(next->depth);
+    entry.setName(dataOf(next->spot.name));
+    auto err = co_await describeEntry(directory.tree(), *next->spot.inode, entry);
+    if (err != Errno::OK) failInMirror(directory.label() + next->path, err);
     co_await channel.send(message.root());
-    if (next->inode.isDirectory()) levels.push_back({path, {directory.tree(), next->inode}, {}});
-    for (next.reset(); !next && !levels.empty();) {
-      auto& level = levels.back();
-      if (level.page.empty()) {
-        auto page = co_await level.reader.next();
-        if (!page.ok()) failInMirror(level.path, page.err());
-        level.page = kj::mv(*page);
-      }
-      if (level.page.empty()) {
-        levels.pop_back();
-        continue;
-      }
-      next.emplace(kj::mv(level.page.back()));
-      level.page.pop_back();
-    }
+    auto found = co_await entries.next();
+    if (!found.ok()) failInMirror(directory.label() + entries.failedPath(), found.err());
+    next = kj::mv(*found);
   }
   co_await use.end();
 }

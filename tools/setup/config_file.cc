@@ -42,7 +42,7 @@ ConfigFile::ConfigFile(std::string role, const std::string& stem)
 }
 
 void ConfigFile::check() const {
-  if (runProgram({"dfs", "config", "check", role_, "--file", path_}).ok) return;
+  if (runProgram({"dfs", "config", "check", role_, "--file", path_}).ok()) return;
   failCommand(kExitUsage, path_ + " has an error; `dfs config check` names it");
 }
 

@@ -13,8 +13,6 @@
 #include <arpa/inet.h>
 #include <kj/debug.h>
 #include <kj/io.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -89,19 +87,9 @@ std::vector<std::string> entriesOf(const std::string& directory) {
   return names;
 }
 
-ProgramResult runProgram(const std::vector<std::string>& argv) {
-  kj::AutoCloseFd output(memfd_create("output", MFD_CLOEXEC));
-  Launch what{argv, "/proc/self/fd/" + std::to_string(output.get())};
-  what.argv[0] = programBeside(argv[0]);
-  int status = 0;
-  auto process = launch(what);
-  KJ_SYSCALL(waitpid(process.pid, &status, 0));
-  return {status == 0, lastWords(what.output, 0)};
-}
-
 void mustRun(const std::vector<std::string>& argv, const std::string& failure) {
   auto result = runProgram(argv);
-  if (!result.ok) failCommand(kExitFailed, failure + ": " + result.lastLine);
+  if (!result.ok()) failCommand(kExitFailed, failure + ": " + result.lastLine);
 }
 
 std::string ownAddress(const std::string& peer) {

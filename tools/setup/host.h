@@ -3,6 +3,8 @@
 //
 // Thread: main's; everything here may block.
 
+#include "common/host/subprocess.h"
+
 #include <string>
 #include <vector>
 
@@ -14,12 +16,6 @@ void rewriteFile(const std::string& path, const std::string& text);
 std::vector<std::string> entriesOf(const std::string& directory);
 // Sorted names, without lost+found. None if the directory is missing.
 
-struct ProgramResult {
-  bool ok = false;
-  std::string lastLine;  // of its output
-};
-ProgramResult runProgram(const std::vector<std::string>& argv);
-// Waits for its end. argv[0] is looked for beside this program, then in PATH.
 void mustRun(const std::vector<std::string>& argv, const std::string& failure);
 // Throws with `failure` and the program's last line unless it succeeds.
 

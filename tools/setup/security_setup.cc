@@ -64,7 +64,7 @@ void SecuritySetup::enroll(const std::string& mountPoint) {
     if (mountPoint.empty() || !isDfsMountPoint(mountPoint)) return;
     if (oldKeyWorks) runProgram({"dfs", "sync", mountPoint});
     auto result = runProgram({"dfs", "umount", "--lazy", mountPoint});
-    if (result.ok || !isDfsMountPoint(mountPoint)) return;
+    if (result.ok() || !isDfsMountPoint(mountPoint)) return;
     failCommand(kExitFailed, mountPoint + " cannot be unmounted: " + result.lastLine);
   };
   MachineKey key(probe_.io(), probe_.env());

@@ -31,7 +31,7 @@ class Systemd final : public Services {
   bool isSystemd() const override { return true; }
 
   void checkInstalled(const Daemon& daemon) override {
-    if (!runProgram({"systemctl", "cat", daemon.unit}).ok) notInstalled(daemon.unit + ".service");
+    if (!runProgram({"systemctl", "cat", daemon.unit}).ok()) notInstalled(daemon.unit + ".service");
   }
 
   void checkMountPoint(const std::string& mountPoint) override {
@@ -43,12 +43,12 @@ class Systemd final : public Services {
   }
 
   bool runs(const Daemon& daemon) override {
-    return daemon.dataInUse() || runProgram({"systemctl", "is-active", daemon.unit}).ok;
+    return daemon.dataInUse() || runProgram({"systemctl", "is-active", daemon.unit}).ok();
   }
 
   void start(const Daemon& daemon) override {
     // "restart" does not wait for the pause of a unit that keeps failing.
-    if (!runProgram({"systemctl", "restart", daemon.unit}).ok)
+    if (!runProgram({"systemctl", "restart", daemon.unit}).ok())
       failCommand(kExitFailed, daemon.title() + " does not start: " + lastMessage(daemon));
     hideFromGateway(daemon.data());
   }
@@ -61,7 +61,7 @@ class Systemd final : public Services {
   std::string lastMessage(const Daemon& daemon) override { return journalOf(daemon.unit); }
 
   void startAtBoot(const Daemon& daemon, bool wanted, Rollback& rollback) override {
-    if (runProgram({"systemctl", "is-enabled", daemon.unit}).ok == wanted) return;
+    if (runProgram({"systemctl", "is-enabled", daemon.unit}).ok() == wanted) return;
     auto set = [unit = daemon.unit](bool on) {
       mustRun({"systemctl", on ? "enable" : "disable", unit}, "systemctl has failed for " + unit);
     };
@@ -89,7 +89,7 @@ class Systemd final : public Services {
     if (text == before) return;
     if (source.empty()) {
       auto unit = runProgram({"systemd-escape", "--path", "--suffix=automount", mountPoint});
-      if (unit.ok) runProgram({"systemctl", "stop", unit.lastLine});
+      if (unit.ok()) runProgram({"systemctl", "stop", unit.lastLine});
     }
     rollback.keepFile(kFstab);
     rewriteFile(kFstab, text);
@@ -97,7 +97,7 @@ class Systemd final : public Services {
   }
 
   void mount(const std::string& mountPoint) override {
-    if (runProgram({"systemctl", "restart", mountPoint}).ok) return;
+    if (runProgram({"systemctl", "restart", mountPoint}).ok()) return;
     failCommand(kExitFailed, mountPoint + " cannot be mounted: " + journalOf(mountPoint));
   }
 
@@ -107,7 +107,7 @@ class Systemd final : public Services {
     const auto* hidden = "/run/systemd/generator/dfs-http.service.d/data-directories.conf";
     if (readWholeFile(hidden).find("\"-" + data + "\"") != std::string::npos) return;
     runProgram({"systemctl", "daemon-reload"});
-    if (runProgram({"systemctl", "is-active", "dfs-http"}).ok)
+    if (runProgram({"systemctl", "is-active", "dfs-http"}).ok())
       runProgram({"systemctl", "--no-block", "restart", "dfs-http"});
   }
 

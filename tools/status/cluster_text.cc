@@ -39,9 +39,8 @@ std::string misplacedText(uint64_t bytes, uint64_t underReplicatedBytes) {
 
 void printClasses(std::ostream& out, const std::vector<status::ClassSpace>& classes) {
   for (auto& one : classes) {
-    out << "  " << std::left << std::setw(7) << shown(one.name)
-        << freeText(one.bytesFree, one.bytes) << " on " << counted(one.stores, "store", "stores")
-        << (one.full ? ", full" : "") << "\n";
+    out << "  " << alignLeft(shown(one.name), 7) << freeText(one.bytesFree, one.bytes) << " on "
+        << counted(one.stores, "store", "stores") << (one.full ? ", full" : "") << "\n";
   }
 }
 

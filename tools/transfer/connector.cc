@@ -8,6 +8,7 @@
 #include "common/host/descriptors.h"
 #include "common/host/launch.h"
 #include "common/host/real_env.h"
+#include "common/host/subprocess.h"
 #include "common/net/wire.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
@@ -91,7 +92,7 @@ Connector::Connector(const std::vector<std::string>& nameservers)
   kj::AutoCloseFd theirs(ends[1]);
   std::vector<std::string> argv = {programBeside("dfs"), "--connector"};
   argv.insert(argv.end(), paths_.begin(), paths_.end());
-  child_ = spawnWithInput(argv, theirs);
+  child_ = spawn(argv, {.input = theirs});
 }
 
 Connector::~Connector() noexcept(false) {

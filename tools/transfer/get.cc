@@ -1,5 +1,6 @@
 #include "tools/transfer/get.h"
 
+#include "common/async/parallel.h"
 #include "common/base/checksum.h"
 #include "common/base/limits.h"
 #include "common/program/command_failure.h"
@@ -132,9 +133,8 @@ Task<bool> Get::oneVersion(HeldInode file, std::string path, std::string local, 
 }
 
 Task<void> Get::receive(Receiving& receiving) {
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kPieces);
-  for (uint32_t i = 0; i < kPieces; ++i) lanes.add(lane(receiving));
-  co_await kj::joinPromises(lanes.finish());
+  auto start = [&]() -> kj::Promise<void> { return lane(receiving); };
+  co_await inLanes(kPieces, start);
   KJ_IF_MAYBE(e, receiving.failure) kj::throwFatalException(kj::mv(*e));
 }
 

@@ -1,5 +1,6 @@
 #include "tools/transfer/put.h"
 
+#include "common/async/parallel.h"
 #include "common/base/checksum.h"
 #include "common/base/limits.h"
 #include "common/program/command_failure.h"
@@ -164,9 +165,8 @@ Task<uint64_t> Put::alreadySent(Sending& sending, uint64_t size) {
 }
 
 Task<void> Put::send(Sending& sending) {
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kPieces);
-  for (uint32_t i = 0; i < kPieces; ++i) lanes.add(lane(sending));
-  co_await kj::joinPromises(lanes.finish());
+  auto start = [&]() -> kj::Promise<void> { return lane(sending); };
+  co_await inLanes(kPieces, start);
   KJ_IF_MAYBE(e, sending.failure) kj::throwFatalException(kj::mv(*e));
   if (sending.end == sending.written) co_return;
   // It ends in a hole; or an earlier run had sent more of it than there is.

@@ -186,10 +186,7 @@ Task<void> Put::linkedFileTo(Spot to, std::string local, const Entry& entry) {
   auto err = Errno::OK;
   if (!to.inode || (*to.inode)->ino != ino) {
     co_await remote_.must(mayTake(remote_.tree(), to, IfTaken::UPDATE), entry.path);
-    auto link = [&](const std::string& name) {
-      return remote_.vfs().link(ino, to.directory->ino, name, remote_.caller());
-    };
-    auto made = co_await remote_.answered(makeInPlace(remote_.tree(), to, link));
+    auto made = co_await remote_.answered(linkInPlace(remote_.tree(), to, ino));
     err = made.err();
   }
   if (err == Errno::OK) co_return progress_.skipped(static_cast<uint64_t>(entry.info.st_size));

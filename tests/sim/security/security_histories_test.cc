@@ -2,6 +2,7 @@
 
 #include "nameserver/backup/dump.h"
 #include "tests/sim/secure_history.h"
+#include "tools/restore/restore.h"
 
 #include <capnp/dynamic.h>
 

@@ -2,6 +2,7 @@
 
 #include "common/cluster/moment.h"
 #include "tests/sim/history.h"
+#include "tools/restore/restore.h"
 
 #include <rpc-schema/storage.capnp.h>
 

@@ -5,11 +5,12 @@
 #include "fuse-client/paths/history.h"
 #include "fuse-client/paths/likeness.h"
 #include "fuse-client/paths/move_by_copy.h"
-#include "fuse-client/paths/snapshot_restore.h"
 #include "tests/sim/mirror_history.h"
 #include "tests/sim/random_commands.h"
 #include "tests/sim/seeds.h"
 #include "tests/sim/tree_listing.h"
+#include "tools/restore/restore.h"
+#include "tools/restore/snapshot_restore.h"
 
 namespace dfs {
 namespace {

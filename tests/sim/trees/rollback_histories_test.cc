@@ -1,8 +1,8 @@
 // Rollbacks beside schedules, faults and other users (F7 to F10).
 
-#include "fuse-client/paths/snapshot_restore.h"
 #include "fuse-client/paths/snapshot_use.h"
 #include "tests/sim/group_history.h"
+#include "tools/restore/snapshot_restore.h"
 
 namespace dfs {
 namespace {

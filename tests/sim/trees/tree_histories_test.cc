@@ -4,6 +4,7 @@
 #include "fuse-client/paths/history.h"
 #include "fuse-client/paths/move_by_copy.h"
 #include "tests/sim/history.h"
+#include "tools/restore/restore.h"
 
 namespace dfs {
 namespace {

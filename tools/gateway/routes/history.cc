@@ -3,11 +3,12 @@
 #include "fuse-client/paths/history.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
-#include "fuse-client/paths/restore_target.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/json.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/routes/settings_observer.h"
+#include "tools/restore/restore.h"
+#include "tools/restore/restore_target.h"
 
 namespace dfs::gateway {
 namespace {

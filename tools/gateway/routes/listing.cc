@@ -1,5 +1,6 @@
 // GET of a directory: a page for browsers, JSON for all others.
 
+#include "common/async/parallel.h"
 #include "tools/gateway/page/pager.h"
 #include "tools/gateway/routes/directory_output.h"
 #include "tools/gateway/routes/json.h"
@@ -60,19 +61,16 @@ page::Paging pagingOf(const Call& call) {
   return *paging;
 }
 
-Task<void> measureLane(Call& call, std::vector<page::Entry>& entries, size_t first) {
-  for (size_t i = first; i < entries.size(); i += kUsageLanes) {
-    auto& entry = entries[i];
-    if (entry.measurable == 0) continue;
-    entry.usage = co_await usageOf(call, InodeId(entry.measurable));
-    if (entry.usage) entry.bytes = entry.usage->bytes.used;
-  }
+Task<void> measure(Call& call, page::Entry& entry) {
+  if (entry.measurable == 0) co_return;
+  entry.usage = co_await usageOf(call, InodeId(entry.measurable));
+  if (entry.usage) entry.bytes = entry.usage->bytes.used;
 }
 
 kj::Promise<void> measure(Call& call, std::vector<page::Entry>& entries) {
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(kUsageLanes);
-  for (size_t i = 0; i < kUsageLanes; ++i) lanes.add(measureLane(call, entries, i));
-  return kj::joinPromises(lanes.finish());
+  return forEachIndex(entries.size(), kUsageLanes, [&](size_t index) -> kj::Promise<void> {
+    return measure(call, entries[index]);
+  });
 }
 
 Task<page::ListingPage> pickPage(Call& call, HeldInode directory, bool withUsage) {

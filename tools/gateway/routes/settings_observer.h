@@ -3,8 +3,8 @@
 //
 // Thread: the loop's. Owner: the route; it outlives its promises, and the tree outlives it.
 
-#include "fuse-client/paths/settings_restorer.h"
 #include "tools/gateway/routes/tree_failures.h"
+#include "tools/restore/settings_restorer.h"
 
 namespace dfs::gateway {
 

@@ -88,17 +88,14 @@ Task<std::vector<Record>> State::readAll(Shelf which, std::string namePrefix) {
     if (!exists) co_return std::vector<Record>();
   }
   auto directory = co_await shelf(which);
-  DirectoryReader reader(tree_, directory);
+  auto entries = co_await must(listDirectory(tree_, directory));
   std::vector<Record> records;
-  for (;;) {
-    auto entries = co_await must(reader.next());
-    if (entries.empty()) co_return records;
-    for (auto& entry : entries) {
-      if (!entry.name.starts_with(namePrefix)) continue;
-      auto values = co_await read(which, entry.name);
-      if (values && !isPartName(entry.name)) records.push_back({entry.name, kj::mv(*values)});
-    }
+  for (auto& entry : entries) {
+    if (!entry.name.starts_with(namePrefix)) continue;
+    auto values = co_await read(which, entry.name);
+    if (values && !isPartName(entry.name)) records.push_back({entry.name, kj::mv(*values)});
   }
+  co_return records;
 }
 
 Task<void> State::write(Shelf which, Record record, uint32_t byUid) {

@@ -3,7 +3,7 @@
 //
 // Thread: main's.
 
-#include "tools/dfs/verb.h"
+#include "tools/admin/cluster_client.h"
 #include "tools/fsck/repair_plan.h"
 
 namespace dfs::fsck {

@@ -5,7 +5,7 @@
 // Thread: main's. Owner: the command; the client outlives it. Errors: thrown, as ClusterClient's.
 // Invariant: a loss is certain only if its chain had one epoch before and after its stores were asked.
 
-#include "tools/dfs/verb.h"
+#include "tools/admin/cluster_client.h"
 #include "tools/fsck/losses.h"
 
 namespace dfs {

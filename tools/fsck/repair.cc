@@ -1,4 +1,4 @@
-#include "tools/dfs/fsck_repair.h"
+#include "tools/fsck/repair.h"
 
 #include "common/async/retry.h"
 #include "common/async/task.h"

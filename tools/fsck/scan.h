@@ -6,7 +6,7 @@
 //
 // Thread: main's. Errors: those of ClusterClient; a store that does not answer is a warning.
 
-#include "tools/dfs/verb.h"
+#include "tools/admin/cluster_client.h"
 #include "tools/fsck/problems.h"
 
 namespace dfs::fsck {

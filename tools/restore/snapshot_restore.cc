@@ -3,13 +3,13 @@
 // no room for that, although the result fits, is room made first: by pruning, and then by removing
 // the changed files, since one may need the room that another gives up.
 
-#include "fuse-client/paths/snapshot_restore.h"
+#include "tools/restore/snapshot_restore.h"
 
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/likeness.h"
-#include "fuse-client/paths/rollback_plan.h"
 #include "fuse-client/paths/snapshot_use.h"
 #include "fuse-client/vfs/past.h"
+#include "tools/restore/rollback_plan.h"
 
 #include <sys/stat.h>
 
@@ -70,8 +70,7 @@ class SnapshotRestorer {
   template <typename Item>
   Task<void> forEach(std::vector<Item>& items, std::string path, Work<Item> work);
   // Directories one by one, others several at a time. Failures are noted.
-  template <typename Item>
-  Task<void> lane(std::vector<Item*>& left, std::string path, Work<Item>& work);
+  template <typename Item> Task<void> perform(Item& item, std::string path, Work<Item>& work);
   Task<void> removeAll(std::vector<Removal>& removals, HeldInode parent, std::string path) {
     return forEach<Removal>(
         removals, kj::mv(path),
@@ -98,18 +97,14 @@ class SnapshotRestorer {
 };
 
 template <typename Item>
-Task<void> SnapshotRestorer::lane(std::vector<Item*>& left, std::string path, Work<Item>& work) {
-  while (!left.empty() && !stopped()) {
-    auto& item = *left.back();
-    left.pop_back();
-    auto inner = path + "/" + item.name;
-    auto err = co_await work(item, inner);
-    if (err == Errno::IO) unreachable_ = true;
-    if (err == Errno::QUOTA && phase_ == Phase::FILL) {
-      overQuota_ = true;
-    } else {
-      descent_.note(inner, err);
-    }
+Task<void> SnapshotRestorer::perform(Item& item, std::string path, Work<Item>& work) {
+  if (stopped()) co_return;
+  auto err = co_await work(item, path);
+  if (err == Errno::IO) unreachable_ = true;
+  if (err == Errno::QUOTA && phase_ == Phase::FILL) {
+    overQuota_ = true;
+  } else {
+    descent_.note(path, err);
   }
 }
 
@@ -117,11 +112,13 @@ template <typename Item>
 Task<void> SnapshotRestorer::forEach(std::vector<Item>& items, std::string path, Work<Item> work) {
   std::vector<Item*> directories, others;
   for (auto& item : items) (item.isDirectory ? directories : others).push_back(&item);
-  auto count = std::min<size_t>(others.size(), Descent::kLanes);
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(count);
-  for (size_t i = 0; i < count; ++i) lanes.add(lane(others, path, work));
-  co_await kj::joinPromises(lanes.finish());
-  co_await lane(directories, path, work);
+  for (auto* group : {&others, &directories}) {
+    auto each = [&](size_t index) -> kj::Promise<void> {
+      auto& item = *group->rbegin()[index];
+      return perform(item, path + "/" + item.name, work);
+    };
+    co_await forEachIndex(group->size(), group == &others ? Descent::kLanes : 1, each);
+  }
 }
 
 Task<Outcome<Spot>> SnapshotRestorer::asPlanned(HeldInode parent, std::string name,
@@ -157,10 +154,7 @@ Task<Errno> SnapshotRestorer::restoreFile(LinkGroup group, HeldInode from, Spot 
   // The plan does not know the quotas and policies of the directories that come back.
   for (auto at = plan_.linkTargets.lower_bound(group);
        at != plan_.linkTargets.end() && at->first == group; ++at) {
-    auto link = [this, at, &to](const std::string& name) {
-      return vfs_.link(at->second, to.directory->ino, name, tree_.caller());
-    };
-    auto linked = co_await makeInPlace(tree_, to, link);
+    auto linked = co_await linkInPlace(tree_, to, at->second);
     if (linked.err() != Errno::X_DEV) co_return linked.err();
   }
   auto made = co_await copier_.nonDirectory(from, to);

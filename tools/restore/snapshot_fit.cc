@@ -1,4 +1,4 @@
-#include "fuse-client/paths/snapshot_fit.h"
+#include "tools/restore/snapshot_fit.h"
 
 #include "fuse-client/paths/descent.h"
 #include "fuse-client/vfs/past.h"

@@ -1,4 +1,4 @@
-#include "tools/dfs/lost_finder.h"
+#include "tools/fsck/lost_finder.h"
 
 #include "tools/fsck/cold_blocks.h"
 

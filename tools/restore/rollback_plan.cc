@@ -1,14 +1,14 @@
-#include "fuse-client/paths/rollback_plan.h"
+#include "tools/restore/rollback_plan.h"
 
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/likeness.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/policy_border.h"
-#include "fuse-client/paths/restore_target.h"
-#include "fuse-client/paths/snapshot_fit.h"
-#include "fuse-client/paths/snapshot_match.h"
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/quotas.h"
+#include "tools/restore/restore_target.h"
+#include "tools/restore/snapshot_fit.h"
+#include "tools/restore/snapshot_match.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -96,14 +96,11 @@ class RollbackPlanner {
 };
 
 Task<Outcome<RollbackPlanner::Entries>> RollbackPlanner::list(HeldInode directory) {
+  auto all = co_await listDirectory(tree_, opened(directory));
+  if (!all.ok()) co_return all.err();
   Entries entries;
-  DirectoryReader reader(tree_, opened(directory));
-  for (;;) {
-    auto page = co_await reader.next();
-    if (!page.ok()) co_return page.err();
-    if (page->empty()) co_return kj::mv(entries);
-    for (auto& entry : *page) entries.emplace(entry.name, entry.inode);
-  }
+  for (auto& entry : *all) entries.emplace(kj::mv(entry.name), kj::mv(entry.inode));
+  co_return kj::mv(entries);
 }
 
 Task<RollbackPlanner::Parent> RollbackPlanner::asParent(HeldInode directory, Parent above) {
@@ -352,9 +349,8 @@ bool RollbackPlanner::dropUnsafe(RollbackStep& step, const std::string& path) {
 Task<Errno> RollbackPlanner::checkTarget(HeldInode from, HeldInode to) {
   if (!to.isDirectory()) co_return Errno::NOT_DIR;
   if (mayReuse(*from, *to)) co_return Errno::OK;
-  DirectoryReader reader(tree_, to);
-  auto page = co_await reader.next();
-  co_return page.ok() && !page->empty() ? kRedirected : page.err();
+  auto isEmpty = co_await isEmptyDirectory(tree_, to);
+  co_return isEmpty.ok() && !*isEmpty ? kRedirected : isEmpty.err();
 }
 
 Task<Errno> RollbackPlanner::checkQuotas(HeldInode from, HeldInode to) {

@@ -1,4 +1,4 @@
-#include "tools/dfs/confirmation.h"
+#include "tools/admin/confirmation.h"
 
 #include "common/program/command_failure.h"
 #include "common/program/config.h"

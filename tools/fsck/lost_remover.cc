@@ -1,7 +1,8 @@
-#include "tools/dfs/lost_remover.h"
+#include "tools/fsck/lost_remover.h"
 
 #include "common/async/retry.h"
 #include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "common/program/process.h"
 #include "common/text/name_text.h"
 

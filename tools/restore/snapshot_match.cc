@@ -1,4 +1,4 @@
-#include "fuse-client/paths/snapshot_match.h"
+#include "tools/restore/snapshot_match.h"
 
 #include "common/base/limits.h"
 #include "fuse-client/paths/copier.h"

@@ -1,13 +1,13 @@
-#include "tools/dfs/mirror_work.h"
+#include "tools/mirror/command/mirror_work.h"
 
+#include "common/host/subprocess.h"
 #include "common/program/command_failure.h"
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
 #include "fuse-client/paths/directory_reader.h"
-#include "tools/dfs/confirmation.h"
+#include "tools/admin/confirmation.h"
 #include "tools/files/diff.h"
 #include "tools/mirror/verification.h"
-#include "tools/setup/host.h"
 
 #include <filesystem>
 
@@ -202,9 +202,10 @@ Task<void> MirrorWork::update(RoundOptions options) {
 Task<void> MirrorWork::report(std::string line) {
   if (options_.quiet && !options_.json) co_return;
   auto last = co_await copy_->lastCopy();
-  auto record = JsonRecord().text("path", operand_.given).text("snapshot", last ? last->name : "");
-  record.moment("dataTime", copy_->record().dataTime).flag("demoted", copy_->record().demoted);
-  record.number("receivedBytes", bytesReceived());
+  JsonObject record{{"path", operand_.given}, {"snapshot", last ? last->name : ""}};
+  record.update(
+      {{"dataTime", jsonTime(copy_->record().dataTime)}, {"demoted", copy_->record().demoted}});
+  record["receivedBytes"] = bytesReceived();
   co_await job_.report(options_.json, record, operand_.given + " " + line);
 }
 
@@ -215,7 +216,7 @@ void MirrorWork::switchTimer(bool on) {
     unit =
         runProgram({"systemd-escape", "--path", "--template=dfs-mirror@.timer", options_.timerPath})
             .lastLine;
-    isSwitched = runProgram({"systemctl", on ? "enable" : "disable", "--now", "--", unit}).ok;
+    isSwitched = runProgram({"systemctl", on ? "enable" : "disable", "--now", "--", unit}).ok();
   }
   if (!on || options_.quiet) return;
   job_.progress().say(isSwitched ? "the timer " + unit + " updates it from now on"
@@ -251,9 +252,8 @@ Task<std::optional<Spot>> MirrorWork::prepareDirectory() {
   if (spot.inode) {
     if (std::ranges::count(records->mirrors, (*spot.inode)->ino, &MirrorInfo::directory) != 0)
       co_return std::nullopt;
-    DirectoryReader reader(tree, *spot.inode);
-    auto entries = co_await job_.remote().must(reader.next(), operand_.given);
-    if (!entries.empty()) {
+    bool isEmpty = co_await job_.remote().must(isEmptyDirectory(tree, *spot.inode), operand_.given);
+    if (!isEmpty) {
       failCommand(kExitUnsafe, operand_.given +
                                    " is not empty; name a new directory, or use `dfs "
                                    "mirror demote` to make this one follow the source");
@@ -331,12 +331,12 @@ Task<void> MirrorWork::status() {
   auto last = co_await copy_->lastCopy();
   auto lagSec = mirror.lagSec(records.now);
   if (options_.json) {
-    auto record = JsonRecord().text("path", operand_.given).text("source", mirror.source);
-    record.text("state", activityOf(mirror)).text("snapshot", last ? last->name : "");
-    record.moment("dataTime", mirror.dataTime).number("lagSec", lagSec);
-    record.flag("behind", mirror.isBehind(records.now)).number("everySec", mirror.everySec);
-    record.number("keep", mirror.keep).number("bytesPerSec", mirror.bytesPerSec);
-    record.moment("triedAt", mirror.triedAt).text("error", mirror.error);
+    JsonObject record{{"path", operand_.given}, {"source", mirror.source}};
+    record.update({{"state", activityOf(mirror)}, {"snapshot", last ? last->name : ""}});
+    record.update({{"dataTime", jsonTime(mirror.dataTime)}, {"lagSec", lagSec}});
+    record.update({{"behind", mirror.isBehind(records.now)}, {"everySec", mirror.everySec}});
+    record.update({{"keep", mirror.keep}, {"bytesPerSec", mirror.bytesPerSec}});
+    record.update({{"triedAt", jsonTime(mirror.triedAt)}, {"error", mirror.error}});
     co_return co_await job_.report(true, record, "");
   }
   std::vector<Cells> rows{
@@ -355,8 +355,8 @@ Task<void> MirrorWork::verify() {
   auto options = roundOptions(*records.mirror, MirrorRequest::SYNC);
   auto& channel = connect(records.mirror->source);
   auto result = co_await verifyMirror(*directory_, channel, options, *this);
-  auto record = JsonRecord().text("path", operand_.given).text("snapshot", result.snapshot);
-  record.number("entries", result.entries).number("differences", result.differences);
+  JsonObject record{{"path", operand_.given}, {"snapshot", result.snapshot}};
+  record.update({{"entries", result.entries}, {"differences", result.differences}});
   auto copy = operand_.below("/.snap/" + result.snapshot).given;
   if ((result.differences == 0 && !options_.quiet) || options_.json) {
     co_await job_.report(options_.json, record,

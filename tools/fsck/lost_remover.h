@@ -6,7 +6,7 @@
 // checked until the removal.
 // Errors: those of one file are printed and counted; those of the cluster are thrown.
 
-#include "tools/dfs/lost_finder.h"
+#include "tools/fsck/lost_finder.h"
 #include "tools/transfer/remote.h"
 
 namespace dfs {

@@ -1,4 +1,4 @@
-#include "fuse-client/paths/last_removal.h"
+#include "tools/restore/last_removal.h"
 
 #include <algorithm>
 #include <map>

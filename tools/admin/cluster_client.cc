@@ -1,14 +1,13 @@
-// A command's connection to its cluster: declared in verb.h.
-//
-// Thread: main's. Owner: the verb's action.
+#include "tools/admin/cluster_client.h"
 
 #include "common/async/retry.h"
 #include "common/cluster/stripe_query.h"
 #include "common/host/group_memory.h"
+#include "common/host/mount_note.h"
 #include "common/host/real_env.h"
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "common/text/sentence.h"
-#include "tools/dfs/place.h"
-#include "tools/dfs/verb.h"
 
 #include <kj/debug.h>
 
@@ -32,6 +31,25 @@ constexpr int kFailoverTries = 3;
 }
 
 }  // namespace
+
+void refuseClosedSockets(const std::vector<std::string>& nameservers) {
+  if (!areClosedSockets(nameservers)) return;
+  failCommand(
+      kExitDenied,
+      "this needs root here: the cluster's sockets are closed to you. With paths inside "
+      "one mount, trash, log, restore, keep, ls, cat, info, du, quota, policy and snapshot do not");
+}
+
+std::set<NodeId> storesInUse(const View& view) {
+  std::set<NodeId> stores;
+  for (auto& [id, chain] : view.chains) {
+    for (auto& member : chain.members) stores.insert(member.node);
+    for (auto& stripe : chain.stripes) {
+      for (auto& member : stripe.members) stores.insert(member.node);
+    }
+  }
+  return stores;
+}
 
 struct ClusterClient::Impl {
   // Goes from the last to the first: connections before the loop.

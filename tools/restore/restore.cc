@@ -1,12 +1,13 @@
 // Restoring is copying out of the past. What `rm -r` has taken went piece by piece, so it is put
 // together from the entries of the trash rather than read at one moment.
 
+#include "tools/restore/restore.h"
 #include "common/text/time_text.h"
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/history.h"
-#include "fuse-client/paths/last_removal.h"
-#include "fuse-client/paths/restore_target.h"
 #include "fuse-client/paths/snapshot_use.h"
+#include "tools/restore/last_removal.h"
+#include "tools/restore/restore_target.h"
 
 #include <algorithm>
 
@@ -47,7 +48,6 @@ class Restorer {
 
   Task<Errno> asItWas();
   Task<Errno> outOfTrash();
-  Task<void> lane(std::vector<Trash::Item>& left);
   Task<Errno> bringBack(Trash::Item item);
   Task<Outcome<Spot>> topSpot();
   Task<Outcome<Spot>> spotFor(std::string path);
@@ -198,15 +198,6 @@ Task<Errno> Restorer::bringBack(Trash::Item item) {
   co_return co_await copier_.any(*from, *spot, item.path);
 }
 
-Task<void> Restorer::lane(std::vector<Trash::Item>& left) {
-  while (!left.empty() && !descent_.ended()) {
-    auto item = kj::mv(left.back());
-    left.pop_back();
-    auto err = co_await bringBack(item);
-    descent_.note(item.path, err);
-  }
-}
-
 Task<Errno> Restorer::outOfTrash() {
   auto trash = co_await trashOf(tree_, from_, true);
   if (!trash.ok()) co_return trash.err();
@@ -215,9 +206,8 @@ Task<Errno> Restorer::outOfTrash() {
   if (!how_.all) keepLastRemoval(items);
   oldest_ = items.back().entry.until;
   std::sort(items.begin(), items.end(), [](auto& a, auto& b) { return a.path > b.path; });
-  auto lanes = kj::heapArrayBuilder<kj::Promise<void>>(Descent::kLanes);
-  for (uint32_t i = 0; i < Descent::kLanes; ++i) lanes.add(lane(items));
-  co_await kj::joinPromises(lanes.finish());
+  auto each = [this](Trash::Item& item) { return descent_.noteResult(item.path, bringBack(item)); };
+  co_await descent_.forEach(items, Descent::kLanes, each);
   co_return Errno::OK;
 }
 

@@ -1,4 +1,4 @@
-#include "fuse-client/paths/settings_restorer.h"
+#include "tools/restore/settings_restorer.h"
 
 #include "common/text/cold_text.h"
 #include "common/text/size_text.h"

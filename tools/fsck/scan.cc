@@ -1,4 +1,4 @@
-#include "tools/dfs/fsck_scan.h"
+#include "tools/fsck/scan.h"
 
 #include "tools/rescue/changed_files.h"
 #include "tools/rescue/fragment_list.h"

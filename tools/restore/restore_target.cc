@@ -1,19 +1,12 @@
-#include "fuse-client/paths/restore_target.h"
+#include "tools/restore/restore_target.h"
 
 #include "common/text/split.h"
+#include "fuse-client/paths/copier.h"
 #include "fuse-client/vfs/past.h"
 
 #include <sys/stat.h>
 
 namespace dfs {
-
-bool isAnotherUsersDirectory(const Tree& tree, const Attr& old, const Attr& today) {
-  // One of root's counts if it has writers that the old one did not have.
-  uint32_t writers = today.gid == 0 ? S_IWOTH : S_IWOTH | S_IWGRP;
-  bool isOfUsers = today.uid != 0 || (today.mode & ~old.mode & writers) != 0;
-  return tree.caller().uid == 0 && isOfUsers && today.uid != old.uid &&
-         tree.vfs().past().origin(old.ino) != today.ino;
-}
 
 Task<Errno> checkNotReplaced(Tree& tree, std::string path, std::string at, HeldInode today) {
   bool mayBeAnothers = today.isDirectory() && tree.caller().uid == 0 &&

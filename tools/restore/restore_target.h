@@ -8,9 +8,6 @@
 
 namespace dfs {
 
-bool isAnotherUsersDirectory(const Tree& tree, const Attr& old, const Attr& today);
-// Whether root, by restoring the directory `old` into `today`, would take that from its owner.
-
 Task<Errno> checkNotReplaced(Tree& tree, std::string path, std::string at, HeldInode today);
 // kRedirected: in that state (a name in `.snap`) the path was a directory, and `today` is one of
 // these replacements.
