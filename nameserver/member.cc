@@ -21,13 +21,14 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
     : env{replicator.clock(), host.random, host.network, host.disk},
       cluster(
           newCluster(env, queries, replicator, clusterOptionsOf(options, replicator.takeover()))),
-      surveys(env, queries, *cluster,
+      surveys(env, kv, queries, *cluster,
               {[this](InodeId file) { return sessions.isLeased(file); },
                [this](InodeId file) { sessions.askBack(file); }}),
       sessions(env, queries, replicator, *cluster, surveys, replicator.takeover().lastRightMs,
                kj::mv(upgrade)),
       background(env.clock, sessions.upkeep(), surveys.oldData),
-      blocks(env, kv, *cluster, sessions.tails(), sessions.holes(), surveys.policies, surveys.cold),
+      blocks(env, kv, *cluster, surveys.damage, sessions.tails(), sessions.holes(),
+             surveys.policies, surveys.cold),
       backups(env, kv, *cluster, *cluster, *cluster, options.backups,
               {[this]() { return sessions.reaper().awaitsBackup(); },
                [this](uint64_t index) { sessions.reaper().backedUp(index); }}),
@@ -193,8 +194,8 @@ Task<void> Member::lead() {
                           [this](MemberId id, bool planOnly) -> kj::Promise<GroupAnswer> {
                             return manager_->remove(id, planOnly);
                           }};
-    auto upgrade = [this]() {
-      return kj::Promise<GroupAnswer>(manager_->finalize(false)).ignoreResult();
+    auto upgrade = [this](Feature feature) -> kj::Promise<void> {
+      return manager_->finalizeFor(feature);
     };
     leader_ =
         kj::heap<Leader>(env_, kv_, queries_, *replicator_, options_, rosterSync_, group, upgrade);

@@ -29,6 +29,9 @@ struct MirrorMessage {
     # Among the steps, if `start` allows it. Each question gets one answer, in order.
     question @13 :Question;
     answer @14 :Answer;
+
+    # From the receiver, between `end` and `committed`, if `welcome` allows it (E13).
+    fetch @15 :List(Data);    # paths "a/b" in the new snapshot. For each in turn come the steps of a new file, up to `close`
   }
 
   struct Failure { exitCode @0 :UInt8; text @1 :Data; }
@@ -55,11 +58,13 @@ struct MirrorMessage {
       none @2;                # it is a mirror without a complete copy
     }
     sameAs @6 :UInt64;        # it is sealed, and has just what the snapshot of this identity has; 0: not known
+    fetches @7 :Bool;         # it answers `fetch`
   }
   struct Start {
     resume @0 :MirrorPosition;  # absent: the sender takes a new snapshot
     compares @1 :Bool;        # there is no base, but the receiver has files that the sender may ask about
     needsDemoted @2 :Bool;    # `committed` is answered by a failure unless the source has been demoted since the welcome
+    skipsLost @3 :Bool;       # the receiver knows the step `skip`
   }
   struct Question {
     # Whether a range of a file is the same in the receiver's last snapshot. Beyond a file's end lie zeros.
@@ -81,6 +86,7 @@ struct MirrorMessage {
     node @2 :MirrorNode;
     attributes @3 :MirrorAttributes;
     digest @4 :UInt64;        # of a file's contents
+    isLost @5 :Bool;          # they cannot be read, so there is no digest
   }
 }
 
@@ -153,6 +159,7 @@ struct MirrorStep {
     clone :group { directory @12 :UInt64; name @13 :Data; }
     # All contents, from a snapshot of the receiver's own. Only for a rollback: it is refused from a sender.
     reuse @15 :MirrorRange;   # these bytes, at the same offset
+    skip @17 :Void;           # the source cannot read its contents; further steps about them mean nothing
 
     close @14 :MirrorAttributes;  # pops. Absent: they are set under another of its names
   }

@@ -157,8 +157,8 @@ interface Session {
   # Gives leases up: all published. `pinned`: the kernel still knows the inode (G4).
   struct Release { ino @0 :UInt64; sequence @1 :UInt64; pinned @2 :Bool; suspended @3 :Bool; }
   # suspended: the file has writes that are not committed, and will be replayed (G17).
-  releasing @11 (ino :UInt64, sequence :UInt64, waitsFor :Text) -> (err :T.Errno, maySuspend :Bool);
-  # Once a second while a recall's work goes on (G5); waitsFor: "chain 12", for `dfs status`.
+  releasing @11 (ino :UInt64, sequence :UInt64, waitsFor :Text, waitsForChain :UInt32) -> (err :T.Errno, maySuspend :Bool);
+  # Once a second while a recall's work goes on (G5); waitsFor: a text for `dfs status`; waitsForChain: the one that it names, or 0.
   # maySuspend: the lease is wanted even without the writes that wait for a chain which is down (G17).
   unpin @12 (inos :List(UInt64)) -> (err :T.Errno);
   # FORGET of inodes that stillUsed said were pinned.
@@ -270,10 +270,11 @@ interface Session {
       -> (err :T.Errno, snapshots :List(Snapshot), next :UInt64, schedules :List(SnapshotSchedule), settings :DirectorySettings);
   # Newest first: those in the directory's `.snap`, or with `below` those of its whole tree that the user can reach. schedules: its own.
   # settingsOf: a directory that may have been removed; then `settings` is the answer, and is absent if they are unknown (F8).
-  changeSnapshots @38 (credentials :T.Credentials, change :C.SnapshotChange) -> (err :T.Errno, created :Snapshot, pin :PinHandle,
-      suspendedFiles :UInt32, suspendedPaths :List(Data));
+  changeSnapshots @38 (credentials :T.Credentials, change :C.SnapshotChange, rollsBack :UInt64)
+      -> (err :T.Errno, created :Snapshot, pin :PinHandle, suspendedFiles :UInt32, suspendedPaths :List(Data));
   # suspendedFiles: so many lack writes in the created snapshot (G17). The paths of some of them, from its directory.
   # A pin is renewed by repeating it. `created` then has only the snapshot's time.
+  # rollsBack, with a new pin: the directory that is about to be rolled back to that snapshot, for the audit log.
 
   # Differences, mirrors and backups (E). Older name servers know none of these calls.
 
@@ -339,6 +340,19 @@ interface Session {
           cold :T.ColdRule, coldBefore :T.ColdOutlook, coldAfter :T.ColdOutlook, nameServers :UInt8);
   # cold: absent from older name servers, which ignore cold rules.
   setPolicy @53 (credentials :T.Credentials, set :C.SetPolicy) -> (err :T.Errno, knowsCold :Bool);
+
+  # Older name servers know none of the following calls.
+
+  checkFile @54 (ino :UInt64, snapshot :UInt64, first :UInt64, suspectedOnly :Bool)
+      -> (err :T.Errno, integrity :Integrity, next :UInt64);
+  # Whether the stores can read a file's blocks from that index on (J10). The file is live, in history or in that snapshot.
+  # next: the index for the next call; 0: none is needed. suspectedOnly: chains of which no loss is known are not asked.
+  enum Integrity { whole @0; unavailable @1; lost @2; }
+  suspectsLoss @55 () -> (err :T.Errno, suspectsLoss :Bool);
+  # False: with suspectedOnly, every file is whole.
+
+  metadataFormat @56 (credentials :T.Credentials) -> (err :T.Errno, format :UInt32);
+  # For administrators, whose commands may raise it; else PERM.
 }
 
 struct DirectoryPolicy {

@@ -14,7 +14,8 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 17;  // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 17;    // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kFirstUseFormatMax = 16;  // only `dfs upgrade finalize` goes beyond it
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
 inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`

@@ -55,6 +55,7 @@ class MethodTable {
                   "appliedRequests", "historyUsage", "setDefaultQuota"});
     add<schema::Session>(members, {"loadLimits", "setLoadLimit"});
     add<schema::Session>(members, {"nearestPolicy", "policies", "planPolicy", "setPolicy"});
+    add<schema::Session>(members, {"checkFile", "suspectsLoss", "metadataFormat"});
     add<schema::Session>(clients, {"delegateLocks", "returnLocks"});
     add<schema::Admin>(clients,
                        {"status", "view", "stripes", "resolve", "rows", "paths", "locks", "load"});
@@ -84,7 +85,8 @@ class MethodTable {
                   "applySmall", "applyUpdates", "summary"});
     add<schema::StoreAdmin>(members, {"status"});
     add<schema::StoreAdmin>(servers, {"blocks", "verify", "fragments", "setAside"});
-    add<schema::StoreAdmin>(commands, {"scrub", "mend", "reconcile", "readSetAside", "dropSetAside"});
+    add<schema::StoreAdmin>(commands,
+                            {"scrub", "mend", "reconcile", "readSetAside", "dropSetAside"});
 
     // Dialers offer these to the name server that they have authenticated.
     add<schema::Callback>(servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover",
@@ -183,9 +185,9 @@ class AccessPolicy final : public capnp::MembranePolicy, public kj::Refcounted {
     if (entry == nullptr) return failure(Type::UNIMPLEMENTED, "this server has no such method");
     auto why = std::string(kDenied) + caller_.name + " has joined as a " +
                (caller_.access == Access::RESTRICTED ? "restricted " : "") +
-               "client, which may not call " + entry->rule.name +
-               ". Do this on a server, or join with an invitation from `dfs invite server`";
-    log_->refusal(caller_.text(), why);
+               "client, which may not do this. Do it on a server, or join with an invitation from "
+               "`dfs invite server`";
+    log_->refusal(caller_.text(), why + " (" + entry->rule.name + ")");
     return failure(Type::FAILED, why);
   }
 

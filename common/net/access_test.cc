@@ -40,6 +40,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "Session", "applyInOrder appliedRequests historyUsage setDefaultQuota"},
     {Access::RESTRICTED, "Session", "loadLimits setLoadLimit"},
     {Access::RESTRICTED, "Session", "nearestPolicy policies planPolicy setPolicy"},
+    {Access::RESTRICTED, "Session", "checkFile suspectsLoss metadataFormat"},
     {Access::RESTRICTED, "Session",
      "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
      "unpin "

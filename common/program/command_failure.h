@@ -11,8 +11,6 @@
 
 namespace dfs {
 
-inline constexpr const char* kPlanOnly = "nothing was changed: repeat the command with --yes\n";
-
 inline constexpr int kExitUnread = 141;  // the reader of a pipe has gone: what SIGPIPE gives
 
 [[noreturn]] void failCommand(int exitCode, const std::string& sentence);

@@ -129,4 +129,17 @@ std::string pathInCluster(const Where& where) {
   return noteOf(where.path).subdir + mount.root + "/" + place.substr(mount.point.size());
 }
 
+std::optional<std::string> directoryNamed(const Where& where) {
+  if (where.path.empty()) return std::nullopt;
+  auto path = where.path;
+  if (mountNoteOf(mountPath(path)) != nullptr) {
+    path = pathInCluster(where);
+  } else if (where.root.empty() && where.nameservers.empty()) {
+    return std::nullopt;  // findNameservers() refuses it
+  }
+  path = std::filesystem::path("/" + path).lexically_normal();
+  path.erase(path.find_last_not_of('/') + 1);
+  return path.empty() ? std::nullopt : std::optional(path);
+}
+
 }  // namespace dfs

@@ -3,6 +3,7 @@
 //
 // Thread: any. Errors: those of command_failure.h.
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,5 +26,9 @@ std::string placeOf(const std::string& path);
 
 std::string pathInCluster(const Where& where);
 // Where its path lies, from the cluster's root; "/" if it has none.
+
+std::optional<std::string> directoryNamed(const Where& where);
+// Likewise, but none if that is the cluster's root. Beside --root or --nameserver, a path that is in no
+// mount counts from the root.
 
 }  // namespace dfs

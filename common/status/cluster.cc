@@ -139,6 +139,8 @@ void fields(auto& io, Is<Issue> auto& s) {
   io("since", s.since);
   io("doing", s.doing);
   io("advice", s.advice);
+  io.when(!s.stores.empty(), "stores", s.stores);
+  io.when(!s.confidential.empty(), "confidential", s.confidential);
 }
 
 void fields(auto& io, Is<Health> auto& s) {
@@ -407,6 +409,7 @@ void fields(auto& io, Is<Recall> auto& s) {
   io("since", s.since);
   io("sent", s.sent);
   io("waitsFor", s.waitsFor);
+  io.when(s.waitsForChain != 0, "waitsForChain", s.waitsForChain);
   io("fencing", s.fencing);
   io("waiters", s.waiters);
 }

@@ -44,6 +44,7 @@ struct Issue {
   std::string what, effect;
   Timestamp since;
   std::string doing, advice;
+  std::vector<std::string> stores = {}, confidential = {};  // as in HealthSentence
 };
 
 struct Health {
@@ -176,7 +177,7 @@ struct Policy {
   std::string path, storageClass;  // "auto", "ssd" or "hdd"
   uint32_t replicas = 0;           // 0: the cluster's count
   uint64_t misplacedBytes = 0, underReplicatedBytes = 0;
-  bool isDefault = false;  // it stands for the files under no policy
+  bool isDefault = false;         // it stands for the files under no policy
   std::optional<Cold> cold = {};  // none: it has no cold rule and no cold data
 };
 
@@ -263,6 +264,7 @@ struct Recall {
   bool sent = false;
   std::string waitsFor, fencing;
   uint64_t waiters = 0;
+  uint32_t waitsForChain = 0;  // the one that `waitsFor` names
 };
 
 struct Cluster {

@@ -28,6 +28,7 @@ void fields(auto& io, Is<Client> auto& s) {
   io("name", s.metadata);
   io("stores", s.stores);
   io("waitsFor", s.waitsFor);
+  io.when(s.waitsForChain != 0, "waitsForChain", s.waitsForChain);
   io("files", s.files);
   io("dirtyFiles", s.dirtyFiles);
   io("handles", s.handles);

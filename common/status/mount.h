@@ -31,6 +31,7 @@ struct Client {
   ClientMetadata metadata;
   ClientStorage stores;
   std::string waitsFor;  // "chain 12"
+  uint32_t waitsForChain = 0;
   uint64_t files = 0, dirtyFiles = 0, handles = 0;
   uint64_t recoveries = 0;         // from crashes; it also survives remounts
   std::vector<uint64_t> recalled;  // inodes

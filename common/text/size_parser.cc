@@ -42,4 +42,15 @@ Outcome<uint64_t> parseSize(std::string_view text) {
   return static_cast<uint64_t>(bytes) + part;
 }
 
+std::string warningIfUnitless(std::string_view quota) {
+  constexpr uint64_t kPlausibleBytesMin = 1U << 20;
+  auto bytes = parseSize(quota);
+  if (!bytes.ok() || *bytes == 0 || *bytes >= kPlausibleBytesMin ||
+      quota.find_first_not_of("0123456789 ") != quota.npos)
+    return "";
+  auto number = std::to_string(*bytes);
+  return number + " has no unit, so the quota is " + number + " bytes; write " + number +
+         "G for GiB";
+}
+
 }  // namespace dfs

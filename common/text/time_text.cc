@@ -25,7 +25,8 @@ class Scanner {
   bool atDigit() const { return !left_.empty() && left_[0] >= '0' && left_[0] <= '9'; }
   int number(int digits, int max) {
     int value = 0;
-    for (; digits > 0 && atDigit(); --digits, left_.remove_prefix(1)) value = value * 10 + (left_[0] - '0');
+    for (; digits > 0 && atDigit(); --digits, left_.remove_prefix(1))
+      value = value * 10 + (left_[0] - '0');
     good_ &= digits == 0 && value <= max;
     return value;
   }
@@ -154,6 +155,12 @@ std::optional<Time> parseTime(std::string_view text) {
   auto time = in.take("@") ? scanSeconds(in) : scanCalendar(in);
   if (!time || !in.whole() || time->sec < 0 || time->sec > kLastSecond) return std::nullopt;
   return time;
+}
+
+std::optional<Time> parseAgeInWords(std::string_view text, Time now) {
+  if (text == "yesterday") text = "1d";
+  if (text.find_first_of("0123456789") != 0) return std::nullopt;
+  return parseTimeOrAge(std::string(text) + " ago", now);
 }
 
 std::optional<Time> parseTimeOrAge(std::string_view text, Time now) {

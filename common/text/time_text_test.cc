@@ -41,5 +41,14 @@ TEST(TimeText, WhatIsNoTimeIsRefused) {
   }
 }
 
+TEST(TimeText, AgesInWordsAreNoNamesOfSchedules) {
+  Time now{kNoon, 0};
+  EXPECT_EQ(parseAgeInWords("yesterday", now), (Time{kNoon - 86'400, 0}));
+  EXPECT_EQ(parseAgeInWords("2w", now), (Time{kNoon - 14L * 86'400, 0}));
+  EXPECT_EQ(parseAgeInWords("3 days", now), (Time{kNoon - 3L * 86'400, 0}));
+  for (const auto* text : {"", "daily", "2026", "2nd-try"})
+    EXPECT_FALSE(parseAgeInWords(text, now)) << text;
+}
+
 }  // namespace
 }  // namespace dfs

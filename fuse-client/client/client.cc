@@ -114,6 +114,7 @@ Client::Client(Env& env, VfsOptions options)
       snapshots_(env, metadata_, pastTree_, soft_, options_.readOnly),
       offsite_(metadata_, soft_),
       limits_(metadata_, soft_),
+      integrity_(metadata_, pastTree_, history_, soft_),
       openRights_(session_, router_, privileges_),
       housekeeper_(env, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
                    tasks_, options_.memoryBytes / 8),

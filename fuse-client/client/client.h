@@ -12,6 +12,7 @@
 #include "fuse-client/client/open_rights.h"
 #include "fuse-client/client/session_events.h"
 #include "fuse-client/history/history_view.h"
+#include "fuse-client/history/integrity_client.h"
 #include "fuse-client/history/offsite_client.h"
 #include "fuse-client/history/snapshot_client.h"
 #include "fuse-client/meta/access_sender.h"
@@ -103,6 +104,7 @@ class Client final : public Vfs {
   Snapshots& snapshots() override { return snapshots_; }
   Offsite& offsite() override { return offsite_; }
   LoadLimits& loadLimits() override { return limits_; }
+  IntegrityChecks& integrity() override { return integrity_; }
   void setKernel(KernelCaches& kernel) override;
   void setCallers(Callers& callers) override;
   kj::Promise<void> attach() override { return lifecycle_.start(); }
@@ -210,6 +212,7 @@ class Client final : public Vfs {
   SnapshotClient snapshots_;
   OffsiteClient offsite_;
   LimitClient limits_;
+  IntegrityClient integrity_;
   // client/
   OpenRights openRights_;
   Housekeeper housekeeper_;

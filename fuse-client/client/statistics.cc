@@ -29,6 +29,7 @@ std::string statisticsJson(Session& session, const StorageClient& storage,
   stores.bytesRead = storage.counts().bytesRead;
   stores.bytesWritten = storage.counts().bytesWritten;
   client.waitsFor = storage.waitsFor();
+  client.waitsForChain = storage.awaitedChain().value;
   client.files = files.size();
   client.handles = files.handleCount();
   client.recoveries = session.recoveries();

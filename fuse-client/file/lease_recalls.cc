@@ -229,11 +229,13 @@ Task<void> LeaseRecalls::sayReleasing(kj::Own<File> file) {
     if (waitsFor.empty() && file->lease().used()) waitsFor = "work on the file";
     auto sent = kj::Promise<capnp::Response<schema::Session::ReleasingResults>>(
         session_.ask<schema::Session::ReleasingResults>(
-            [ino, sequence, waitsFor](schema::Session::Client& session) {
+            [ino, sequence, waitsFor,
+             chain = storage_.awaitedChain()](schema::Session::Client& session) {
               auto request = session.releasingRequest();
               request.setIno(ino);
               request.setSequence(sequence);
               request.setWaitsFor(waitsFor.c_str());
+              request.setWaitsForChain(chain.value);
               return request;
             }));
     auto tried = co_await attempt(kj::mv(sent));

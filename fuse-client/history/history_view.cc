@@ -119,23 +119,6 @@ uint32_t HistoryView::generation() {
   return leapOf(metadata_.view().version, kVersionBits);
 }
 
-kj::Promise<Outcome<bool>> HistoryView::isDamaged(InodeId fileInSnapshot) {
-  if (generation() == 0) return Outcome<bool>(false);
-  return soft_(hasLostBlocks(fileInSnapshot));
-}
-
-Task<Outcome<bool>> HistoryView::hasLostBlocks(InodeId ino) {
-  for (uint64_t offset = 0;;) {
-    auto rows = co_await tree_.rows(ino, offset, kFileBytesMax);
-    if (!rows.ok()) co_return rows.err();
-    for (auto& [index, row] : rows->map.rows()) {
-      if (row.block.sequence() == 0) co_return true;
-    }
-    offset = rows->end;
-    if (offset >= rows->map.size()) co_return false;
-  }
-}
-
 Task<Outcome<Past::Purged>> HistoryView::purgeAll(PastScope scope) {
   // A deleted directory goes in the pass after what was in it.
   uint64_t purged = 0;

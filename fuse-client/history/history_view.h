@@ -25,7 +25,6 @@ class HistoryView final : public Past {
   kj::Promise<Outcome<std::vector<PastEntry>>> versions(PastScope scope) override;
   kj::Promise<Outcome<Page>> deleted(PastScope scope, bool recursive, std::string cursor) override;
   kj::Promise<Outcome<Purged>> purge(PastScope scope) override { return purgeAll(kj::mv(scope)); }
-  kj::Promise<Outcome<bool>> isDamaged(InodeId fileInSnapshot) override;
   uint32_t generation() override;
   kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) override;
   kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) override;
@@ -46,7 +45,6 @@ class HistoryView final : public Past {
 
   Task<Outcome<kj::Own<ReadRows>>> rowsToRead(InodeId ino, uint64_t offset, uint64_t bytes);
   PastScope confined(PastScope scope);
-  Task<Outcome<bool>> hasLostBlocks(InodeId ino);
   Task<Outcome<Purged>> purgeAll(PastScope scope);
 
   MetadataClient& metadata_;

@@ -76,12 +76,14 @@ Task<Outcome<std::vector<SnapshotInfo>>> askSnapshots(MetadataClient& metadata, 
   co_return kj::mv(all);
 }
 
-Task<SnapshotClient::Changed> SnapshotClient::send(InodeId directory, Caller caller, Fill fill) {
+Task<SnapshotClient::Changed> SnapshotClient::send(InodeId directory, Caller caller, Fill fill,
+                                                   InodeId rollsBack) {
   auto make = [&](schema::Session::Client& session) {
     auto request = session.changeSnapshotsRequest();
     toWire(caller, request.initCredentials());
     request.initChange().setDirectory(directory.value);
     fill(request.getChange());
+    request.setRollsBack(rollsBack.value);
     return request;
   };
   co_return co_await soft_(askChecked<schema::Session::ChangeSnapshotsResults>(metadata_, make));
@@ -197,16 +199,19 @@ Task<Outcome<bool>> SnapshotClient::compareRows(InodeId inSnapshot, InodeId file
 
 class SnapshotClient::Pin final : public SnapshotPin {
  public:
-  Pin(SnapshotClient& client, uint64_t snapshot, InodeId directory, Caller caller)
+  Pin(SnapshotClient& client, uint64_t snapshot, InodeId directory, Caller caller,
+      InodeId rollsBack)
       : client_(client),
         snapshot_(snapshot),
         token_(client.env_.random.next()),
         directory_(directory),
-        caller_(kj::mv(caller)) {}
+        caller_(kj::mv(caller)),
+        rollsBack_(rollsBack) {}
 
   kj::Promise<Outcome<Time>> acquire() override {
-    kj::Promise<Changed> sent =
-        client_.send(directory_, caller_, [this](auto to) { describe(to.initPin()); });
+    kj::Promise<Changed> sent = client_.send(
+        directory_, caller_, [this](auto to) { describe(to.initPin()); },
+        std::exchange(rollsBack_, {}));
     return sent.then([this](Changed&& answer) -> Outcome<Time> {
       if (!answer.ok()) return errorOfHoldChange(answer.err());
       handle_ = answer->getPin();
@@ -230,13 +235,14 @@ class SnapshotClient::Pin final : public SnapshotPin {
   const uint64_t snapshot_, token_;
   const InodeId directory_;
   const Caller caller_;
+  InodeId rollsBack_;  // until the first request
   schema::PinHandle::Client handle_ = nullptr;
 };
 
-kj::Own<SnapshotPin> SnapshotClient::newPin(InodeId inSnapshot, Caller caller) {
+kj::Own<SnapshotPin> SnapshotClient::newPin(InodeId inSnapshot, Caller caller, InodeId rollsBack) {
   auto [snapshot, directory] = tree_.snapshotOf(inSnapshot);
   if (snapshot == 0) return {};
-  return kj::heap<Pin>(*this, snapshot, directory, kj::mv(caller));
+  return kj::heap<Pin>(*this, snapshot, directory, kj::mv(caller), rollsBack);
 }
 
 }  // namespace dfs

@@ -27,7 +27,7 @@ class SnapshotClient final : public Snapshots {
                                             uint64_t identity) override;
   kj::Promise<Errno> remove(uint64_t id, Caller caller, bool force) override;
   kj::Promise<Errno> setHold(uint64_t id, bool onHold, Caller caller) override;
-  kj::Own<SnapshotPin> newPin(InodeId inSnapshot, Caller caller) override;
+  kj::Own<SnapshotPin> newPin(InodeId inSnapshot, Caller caller, InodeId rollsBack) override;
   kj::Promise<Outcome<bool>> sharesAllBlocks(InodeId inSnapshot, InodeId file) override {
     return soft_(compareRows(inSnapshot, file));
   }
@@ -51,7 +51,8 @@ class SnapshotClient final : public Snapshots {
   using Changed = Outcome<capnp::Response<schema::Session::ChangeSnapshotsResults>>;
   using Fill = kj::Function<void(schema::SnapshotChange::Builder)>;
   Task<Outcome<SnapshotInfo>> change(InodeId directory, Caller caller, Fill fill);
-  Task<Changed> send(InodeId directory, Caller caller, Fill fill);  // also if read-only
+  Task<Changed> send(InodeId directory, Caller caller, Fill fill,
+                     InodeId rollsBack = {});  // also if read-only
   Task<Outcome<bool>> compareRows(InodeId inSnapshot, InodeId file);
 
   Env& env_;

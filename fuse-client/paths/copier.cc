@@ -77,18 +77,15 @@ Task<Outcome<AddedAccess>> accessAddedBy(Tree& tree, Attr old, Attr today) {
 
 Task<Errno> Copier::any(HeldInode from, Spot to, std::string path) {
   if (to.inode && vfs_.past().isPlaceholder((*to.inode)->ino)) to.inode.reset();
-  if (tree_.isPast(*from) && from.isFile()) {
-    // Equal metadata would hide the loss (F13).
-    auto damaged = co_await vfs_.past().isDamaged(from->ino);
-    if (damaged.err() == Errno::IO) co_return Errno::IO;
-    if (damaged.ok() && *damaged) {
-      descent_.skip(path, Errno::IO);
-      co_return Errno::OK;
-    }
-  }
+  bool same = to.inode && options_.restores && identity(*from) == (*to.inode)->ino;
+  bool unchanged = same && (!options_.ofSnapshot || isUnchangedSince(vfs_, *from, **to.inode));
+  // Also if it is unchanged: equal metadata would hide the loss.
+  bool replaces = to.inode && !unchanged && options_.ifTaken != IfTaken::REFUSE;
+  auto verdict = co_await losses_.mayCopy(*from, replaces);
+  if (!verdict.ok()) co_return verdict.err();
+  descent_.skip(path, verdict->refusal);
+  if (verdict->refusal != Errno::OK) co_return Errno::OK;
   if (to.inode) {
-    bool same = options_.restores && identity(*from) == (*to.inode)->ino;
-    bool unchanged = same && (!options_.ofSnapshot || isUnchangedSince(vfs_, *from, **to.inode));
     if (unchanged && !from.isDirectory()) co_return Errno::OK;
     if (from->ino == (*to.inode)->ino) co_return Errno::INVAL;
     bool merges = from.isDirectory() && to.inode->isDirectory();
@@ -130,6 +127,12 @@ Task<Outcome<uint32_t>> Copier::permissions(Attr from, Attr parent) {
   co_return permissionsOfCopy({from.mode, from.uid, from.gid}, *acl, group);
 }
 
+void Copier::noteOwner(const Attr& from, const Attr& made) {
+  bool isRestored = options_.preserve && tree_.isPast(from);
+  if (isRestored && made.uid != from.uid && !tree_.caller().has(Capability::CHOWN))
+    observer_.ownerNotRestored(from.uid);
+}
+
 Task<Errno> Copier::settle(Attr from, Attr made) {
   // Until now its maker had the rights that it takes to fill it.
   if (options_.attributes || options_.preserve) {
@@ -154,6 +157,7 @@ Task<Outcome<HeldInode>> Copier::emptyDirectory(Attr from, Spot to) {
     auto err = co_await makePrivate(tree_, **made);
     if (err != Errno::OK) co_return err;
   }
+  noteOwner(from, **made);
   if (tree_.isPast(from))
     co_await overrides_.restore(to.directory->ino, (*made)->ino, vfs_.past().origin(from.ino),
                                 from.btime);
@@ -242,7 +246,9 @@ Task<Outcome<Attr>> Copier::file(HeldInode from, Spot to) {
   bool mayChangeRights = to.inode && (uid == 0 || uid == (*to.inode)->uid);
   if (likeSource && mayChangeRights && how.ifTaken != IfTaken::REFUSE)
     how.ifTaken = IfTaken::DISPLACE;
-  co_return co_await finishFile(tree_, *target, to, how);
+  auto made = co_await finishFile(tree_, *target, to, how);
+  if (made.ok()) noteOwner(*from, *made);
+  co_return kj::mv(made);
 }
 
 Task<Outcome<Attr>> Copier::nonDirectory(HeldInode from, Spot to) {
@@ -264,6 +270,7 @@ Task<Outcome<Attr>> Copier::special(HeldInode from, Spot to) {
   auto err = made.err();
   if (err == Errno::OK && options_.preserve) err = co_await preserve(tree_, *from, **made);
   if (err != Errno::OK) co_return err;
+  noteOwner(*from, **made);
   co_return **made;
 }
 

@@ -5,6 +5,7 @@
 
 #include "common/async/waiting.h"
 #include "fuse-client/paths/descent.h"
+#include "fuse-client/paths/loss_check.h"
 #include "fuse-client/paths/quota_overrides.h"
 #include "fuse-client/paths/rights.h"
 #include "fuse-client/paths/version_reader.h"
@@ -55,6 +56,7 @@ class Copier {
   Task<Errno> contents(VersionReader& from, OpenFile& to);
   Task<Outcome<Attr>> special(HeldInode from, Spot to);
   Task<Outcome<uint32_t>> permissions(Attr from, Attr parent);
+  void noteOwner(const Attr& from, const Attr& made);
   InodeId identity(const Attr& from);
   IfTaken ifTaken(const Attr& from, const Spot& to) const;
 
@@ -65,6 +67,7 @@ class Copier {
   TreeObserver& observer_;
   std::map<InodeId, Links> links_;  // by identity()
   QuotaOverrides overrides_{tree_};
+  LossCheck losses_{vfs_};
 };
 
 }  // namespace dfs

@@ -31,6 +31,7 @@ class TreeObserver {
   virtual void pruned(const std::string& /*path*/) {}  // removed, because a snapshot lacks it
   virtual void kept(const std::string& /*path*/) {}    // by a rollback that might not get it back
   virtual void planned(uint64_t /*entries*/) {}        // so many are going to be done or pruned
+  virtual void ownerNotRestored(uint32_t /*uid*/) {}   // of one entry: only root can give it away
   virtual void replacesDirectory(const Successor&) {}
   virtual kj::Promise<void> beforeFilling(const Successor&) { return kj::READY_NOW; }
   // A restore waits for this before it puts anything into such a directory. It may be repeated.
@@ -65,5 +66,6 @@ Task<Errno> copyTree(Tree& tree, HeldInode from, Spot to, CopyOptions options,
 // A file, link or directory, also out of the past. Files share their blocks with the source, and
 // each is one whole version or not there. Names are on disk at the end. INVAL: onto or into itself.
 // kFileChanged: others kept writing to the source. A snapshot is pinned meanwhile.
+// A file that is not whole is passed over (loss_check.h).
 
 }  // namespace dfs

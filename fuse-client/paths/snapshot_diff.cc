@@ -1,5 +1,10 @@
 #include "fuse-client/paths/snapshot_diff.h"
 
+#include "fuse-client/paths/tree.h"
+#include "fuse-client/paths/version_reader.h"
+
+#include <fcntl.h>
+
 namespace dfs {
 namespace {
 
@@ -9,10 +14,11 @@ std::string joinedPath(const std::string& head, const std::string& tail) {
 
 class PathChangeLister {
  public:
-  PathChangeLister(Vfs& vfs, const DiffScope& scope, PathChangeVisitor& visit)
-      : snapshots_(vfs.snapshots()),
+  PathChangeLister(TreeHost& host, const DiffScope& scope, PathChangeVisitor& visit)
+      : root_(host, Caller()),
+        snapshots_(host.vfs().snapshots()),
         scope_(scope),
-        reader_(vfs, scope, DiffReader::Walks::BOTH),
+        reader_(host.vfs(), scope, DiffReader::Walks::BOTH),
         visit_(visit) {}
 
   Task<Errno> run() {
@@ -51,7 +57,38 @@ class PathChangeLister {
     co_return co_await list(kj::mv(change), DiffSide::TO, *entry.to);
   }
 
+  Task<Outcome<OpenFile>> open(uint64_t snapshot, DiffName name) {
+    auto finding = snapshots_.lookupIn(snapshot, name.directory, name.name);
+    auto file = co_await hold(root_.host(), kj::mv(finding));
+    if (!file.ok()) co_return file.err();
+    co_return co_await root_.open(*file, O_RDONLY);
+  }
+
+  Task<bool> hasOnlyMovedBlocks(DiffEntry entry) {
+    // A conversion to another policy gives a file new blocks, and leaves its times (J7).
+    auto &from = entry.from->attr, &to = entry.to->attr;
+    if (from.size != to.size || from.mtime != to.mtime) co_return false;
+    auto before = co_await open(scope_.from, *entry.from);
+    auto after = co_await open(scope_.to, *entry.to);
+    if (!before.ok() || !after.ok()) co_return false;
+    DiffScope asRoot{scope_.directory, scope_.from, scope_.to, Caller()};
+    for (std::optional cursor = DiffCursor(); cursor;) {
+      auto page = co_await snapshots_.diff(asRoot, DiffPart::BLOCKS, to.ino, *cursor);
+      if (!page.ok()) co_return false;
+      for (auto index : page->blocks) {
+        bool same = co_await haveSameBytes(*before, *after, index * to.blockBytes, to.blockBytes);
+        if (!same) co_return false;
+      }
+      cursor = page->next;
+    }
+    co_return true;
+  }
+
   Task<Errno> listInode(DiffEntry entry) {
+    if (entry.contents) {
+      bool isSame = co_await hasOnlyMovedBlocks(entry);
+      entry.contents = !isSame;
+    }
     if (!entry.contents && !entry.attributes) co_return Errno::OK;
     PathChange change{PathChange::Kind::CHANGED, "", "", {}, entry.contents, entry.attributes};
     auto& attr = entry.to->attr;
@@ -69,6 +106,7 @@ class PathChangeLister {
     co_return Errno::OK;
   }
 
+  Tree root_;
   Snapshots& snapshots_;
   const DiffScope& scope_;
   DiffReader reader_;
@@ -116,8 +154,8 @@ Task<Outcome<std::string>> DiffReader::pathOf(DiffSide side, DiffName name) {
   co_return kj::mv(path);
 }
 
-Task<Errno> listPathChanges(Vfs& vfs, DiffScope scope, PathChangeVisitor visit) {
-  PathChangeLister lister(vfs, scope, visit);
+Task<Errno> listPathChanges(TreeHost& host, DiffScope scope, PathChangeVisitor visit) {
+  PathChangeLister lister(host, scope, visit);
   co_return co_await lister.run();
 }
 

@@ -7,6 +7,7 @@
 // Memory is a page for each level of directories.
 
 #include "common/async/task.h"
+#include "fuse-client/paths/held.h"
 #include "fuse-client/vfs/snapshots.h"
 
 #include <deque>
@@ -49,8 +50,8 @@ struct PathChange {
 };
 
 using PathChangeVisitor = kj::Function<kj::Promise<void>(PathChange)>;
-Task<Errno> listPathChanges(Vfs& vfs, DiffScope scope, PathChangeVisitor visit);
+Task<Errno> listPathChanges(TreeHost& host, DiffScope scope, PathChangeVisitor visit);
 // As people see them. An entry may be both renamed and changed, and a file is changed under each of
-// its names.
+// its names. One that has other blocks under the same size and mtime is read, to see if it differs.
 
 }  // namespace dfs

@@ -8,8 +8,8 @@ SnapshotUse::~SnapshotUse() noexcept {
   if (pin_.get() != nullptr) host_.inBackground(kj::evalNow([this]() { return end(); }));
 }
 
-Task<Errno> SnapshotUse::begin(HeldInode source) {
-  pin_ = host_.vfs().snapshots().newPin(source->ino, caller_);
+Task<Errno> SnapshotUse::begin(HeldInode source, InodeId rollsBack) {
+  pin_ = host_.vfs().snapshots().newPin(source->ino, caller_, rollsBack);
   if (pin_.get() == nullptr) co_return Errno::OK;
   auto taken = co_await pin_->acquire();
   if (taken.err() == Errno::NOT_SUP) co_return Errno::OK;

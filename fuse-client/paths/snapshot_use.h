@@ -15,7 +15,7 @@ class SnapshotUse {
   ~SnapshotUse() noexcept;  // releases in the background
   KJ_DISALLOW_COPY(SnapshotUse);
 
-  Task<Errno> begin(HeldInode source);
+  Task<Errno> begin(HeldInode source, InodeId rollsBack = {});  // as in Snapshots::newPin()
   // Call it once. It does nothing outside snapshots, or if the name server is too old for pins.
   // STALE: the snapshot was removed. BUSY: too many pins.
   kj::Promise<void> end();  // afterwards the snapshot can be removed

@@ -1,5 +1,9 @@
 #include "fuse-client/paths/version_reader.h"
 
+#include "common/base/limits.h"
+
+#include <algorithm>
+
 namespace dfs {
 namespace {
 
@@ -16,6 +20,16 @@ bool haveSameContents(const Attr& a, const Attr& b) {
   // The mtime may have been set back after a write, which moves both of these. Each also moves
   // without one: the ctime with a rename, the data version with a restart of the name server.
   return a.ctime == b.ctime || (a.dataVersion != DataVersion() && a.dataVersion == b.dataVersion);
+}
+
+Task<bool> haveSameBytes(OpenFile& a, OpenFile& b, uint64_t offset, uint64_t bytes) {
+  for (auto end = offset + bytes; offset < end; offset += kReadBytesMax) {
+    auto one = co_await a.read(offset, kReadBytesMax);
+    auto other = co_await b.read(offset, kReadBytesMax);
+    if (!one.ok() || !other.ok() || !std::ranges::equal(*one, *other)) co_return false;
+    if (one->size() < kReadBytesMax) break;
+  }
+  co_return true;
 }
 
 std::string versionTag(const Attr& attr) {

@@ -15,6 +15,9 @@ inline constexpr uint32_t kVersionTries = 4;  // for a reader that can still sta
 
 bool haveSameContents(const Attr& a, const Attr& b);  // of one file at two times; false if in doubt
 
+Task<bool> haveSameBytes(OpenFile& a, OpenFile& b, uint64_t offset, uint64_t bytes);
+// Reads that range of both, which outlive the promise. What cannot be read differs.
+
 std::string versionTag(const Attr& attr);
 // Hex digits and dashes, equal on all clients and across restarts. It changes with the contents,
 // and where a program has set the mtime, with any other change of the inode too.

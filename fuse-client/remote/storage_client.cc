@@ -11,7 +11,7 @@ StorageClient::StorageClient(Env& env, Session& session)
       syncer_(env, session, calls_) {}
 
 std::string StorageClient::waitsFor() const {
-  auto chain = session_.chainWaits().longest();
+  auto chain = awaitedChain();
   return chain ? "chain " + std::to_string(chain.value) : "";
 }
 

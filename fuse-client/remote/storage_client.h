@@ -21,8 +21,10 @@ class StorageClient {
   StoreRoom& room() { return room_; }
 
   const StoreCounts& counts() const { return calls_.counts(); }
-  std::string waitsFor() const;
-  // "chain 12", or empty: for G5 and `dfs stats`.
+  ChainId awaitedChain() const {
+    return session_.chainWaits().longest();
+  }                              // for G5 and `dfs stats`
+  std::string waitsFor() const;  // the same as text: "chain 12", or empty
 
  private:
   Session& session_;

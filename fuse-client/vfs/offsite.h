@@ -27,6 +27,7 @@ class Offsite {
   virtual ~Offsite() noexcept(false) = default;
 
   virtual kj::Promise<Outcome<OffsiteRecords>> records(Caller caller) = 0;
+  virtual kj::Promise<Outcome<uint32_t>> metadataFormat(Caller caller) = 0;
   virtual kj::Promise<Outcome<std::vector<PathSettings>>> settingsBelow(InodeId directory,
                                                                         Caller caller) = 0;
   // What a copy of its files lacks. The directory comes first, with the rule that applies to it.

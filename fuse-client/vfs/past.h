@@ -15,7 +15,7 @@ struct PastScope {
   std::string
       path;  // from it, "a/b" or empty, without dots and symbolic links; it need not be there any more
   Caller caller;
-  Time before = {};  // only what ended earlier; zero: all
+  Time before = {};   // only what ended earlier; zero: all
   InodeId root = {};  // to which the caller is confined (P6); none: that of the Vfs
 };
 
@@ -27,17 +27,17 @@ struct PastEntry {
   Time at;            // when to read it: a whole second where one lies between these
   schema::Ending ending = schema::Ending::NONE;  // NONE: it stands
   uint32_t by = 0;                               // uid of who ended it
-  uint32_t process = 0;    // that ended it; compare for equality only. 0: unknown
-  bool temporary = false;  // that process had created the name less than a minute before
-  InodeId root = {};       // of the scope
+  uint32_t process = 0;      // that ended it; compare for equality only. 0: unknown
+  bool temporary = false;    // that process had created the name less than a minute before
+  InodeId root = {};         // of the scope
   std::string movedTo = {};  // "/a/b" from that root; empty: unknown, or hidden from the caller
 };
 
 struct KeepRule {
-  uint32_t days = 0;       // 0: nothing is kept; at most kKeepDaysMax
-  uint32_t minAgeSec = 0;  // what existed for less is kept only for the grace period
-  bool inherited = false;  // from a directory above
-  Time since = {};         // how far the past reaches back
+  uint32_t days = 0;                  // 0: nothing is kept; at most kKeepDaysMax
+  uint32_t minAgeSec = 0;             // what existed for less is kept only for the grace period
+  bool inherited = false;             // from a directory above
+  Time since = {};                    // how far the past reaches back
   std::optional<bool> enforced = {};  // by an administrator (P9); when setting, none: unchanged
   bool enforcedAbove = false;         // in answers: the rule of a directory above is
 };
@@ -84,9 +84,7 @@ class Past {
   virtual kj::Promise<Outcome<Purged>> purge(PastScope scope) = 0;
   // Forgets the caller's deleted files and old versions at and below the path; root's: everybody's.
 
-  virtual kj::Promise<Outcome<bool>> isDamaged(InodeId fileInSnapshot) = 0;
-  // A restore of the metadata has brought it back without all of its data (F13). Reads no data.
-  virtual uint32_t generation() = 0;  // grows with each such restore (N6)
+  virtual uint32_t generation() = 0;  // grows with each restore of the metadata (N6)
 
   virtual kj::Promise<Outcome<KeepRule>> keeping(InodeId directory) = 0;
   virtual kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) = 0;

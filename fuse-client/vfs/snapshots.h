@@ -81,8 +81,10 @@ class Snapshots {
   // BUSY: it is on hold, or pinned. force overrides pins; an administrator's only for another.
   virtual kj::Promise<Errno> setHold(uint64_t id, bool onHold, Caller caller) = 0;
   // Idempotent. NO_ENT. PERM: as remove(); or a user releases an administrator's hold.
-  virtual kj::Own<SnapshotPin> newPin(InodeId inSnapshot, Caller caller) = 0;
-  // For the snapshot in which that inode was looked up; null if in none.
+  virtual kj::Own<SnapshotPin> newPin(InodeId inSnapshot, Caller caller,
+                                      InodeId rollsBack = {}) = 0;
+  // For the snapshot in which that inode was looked up; null if in none. rollsBack: the directory
+  // that is about to be rolled back to it, for the audit log.
   virtual kj::Promise<Outcome<bool>> sharesAllBlocks(InodeId inSnapshot, InodeId file) = 0;
   // If so the two files have the same contents, but for this client's own unsynced writes.
 

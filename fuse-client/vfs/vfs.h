@@ -87,7 +87,7 @@ struct Caller {
   uint64_t capabilities = 0;
   int32_t tid = 0;  // of the calling thread on this host; 0: unknown
   uint32_t umask = 0;
-  uint32_t process = 0;  // the same for all threads of a program; 0: unknown
+  uint32_t process = 0;       // the same for all threads of a program; 0: unknown
   bool acknowledged = false;  // the Vfs's own: as in schema::Credentials
   uint64_t request = 0;       // of an open or create: the kernel's number for it (U6)
   bool lacksRights = false;   // groups and capabilities were not read: Vfs::openNeedsRights()
@@ -121,16 +121,16 @@ struct Listing {
   std::string name;
   InodeId ino;
   schema::Kind kind;
-  uint64_t cookie;       // where the next readdir goes on
-  kj::Maybe<Attr> attr;  // counts, except for "." and ".."
+  uint64_t cookie;        // where the next readdir goes on
+  kj::Maybe<Attr> attr;   // counts, except for "." and ".."
   uint64_t shownIno = 0;  // as in Attr
 };
 
 struct FsStat {
   uint64_t bytes, bytesFree, inodes, inodesFree;
   uint32_t blockBytes, nameBytesMax;
-  uint64_t bytesPast = 0;  // at most so much of what is used gives way when room is needed
-  InodeId quota = {};      // the nearest directory whose quota went into these figures
+  uint64_t bytesPast = 0;     // at most so much of what is used gives way when room is needed
+  InodeId quota = {};         // the nearest directory whose quota went into these figures
   uint64_t bytesInQuota = 0;  // what the quotas leave once deleted files are closed
   StoragePolicy policy = {};  // whose pools these figures describe
 };
@@ -151,10 +151,10 @@ struct WriteHow {
   bool append = false;  // at the end of the file, whatever the offset says
   bool fromWriteback = false;
   // Pages stored through a mapping; never extends the file (V2).
-  bool durable = false;  // before it is answered
-  bool direct = false;   // past the kernel's pages (O_DIRECT)
-  int32_t tid = 0;       // of the thread that writes; 0: unknown
-  bool dataOnly = false;  // with durable: as by fdatasync
+  bool durable = false;       // before it is answered
+  bool direct = false;        // past the kernel's pages (O_DIRECT)
+  int32_t tid = 0;            // of the thread that writes; 0: unknown
+  bool dataOnly = false;      // with durable: as by fdatasync
   bool acknowledged = false;  // as in Caller
 };
 
@@ -275,22 +275,23 @@ struct VfsOptions {
   std::atomic<uint64_t>* sessionAt = nullptr;  // as of SessionOptions
   bool recoversWork = false;
   // What an ended session had not committed is repeated by the next (S8). Not for clients that sync before they report success.
-  std::string snapName = kSnapName;            // under which history is shown; empty: it is not
+  std::string snapName = kSnapName;  // under which history is shown; empty: it is not
   GroupMemory groupMemory = {};
-  bool isCommand = false;  // as in NameServer.attach
+  bool isCommand = false;             // as in NameServer.attach
   bool parallelDirectWrites = false;  // the mount option
-  InodeId top = {};        // Vfs::top() of the mount whose paths it is given; 0: any will do
+  InodeId top = {};  // Vfs::top() of the mount whose paths it is given; 0: any will do
   KernelWaits kernelWaits = {};
-  std::string zone = {};  // whose replicas it prefers to read (H11)
+  std::string zone = {};                         // whose replicas it prefers to read (H11)
   uint32_t readAheadPieceBytes = kReadBytesMax;  // scales all of M10
   std::string programVersion = {};               // as in NameServer.attach
-  bool singleSession = false;  // once that has ended, every call fails with ACCESS
+  bool singleSession = false;          // once that has ended, every call fails with ACCESS
   LocalCopies* localCopies = nullptr;  // outlives the Vfs
 };
 
 using FileHandle = uint64_t;  // an open file; never 0
 using DirHandle = uint64_t;
 
+class IntegrityChecks;
 class LoadLimits;
 class LoadThrottle;
 class Offsite;
@@ -334,7 +335,8 @@ class Vfs {
   virtual kj::Promise<Outcome<Attr>> getattr(InodeId ino, int32_t tid = 0) = 0;
   // Waits for this mount's unanswered writes to it (V1), and for pages of another data version to
   // be dropped (V7). tid: the thread that asks, if it is known.
-  virtual kj::Promise<Outcome<Attr>> getattrToRead(InodeId ino, FileHandle handle, int32_t tid = 0) = 0;
+  virtual kj::Promise<Outcome<Attr>> getattrToRead(InodeId ino, FileHandle handle,
+                                                   int32_t tid = 0) = 0;
   // The same, before the kernel reads from pages that it has: which is an access, and does not wait
   // until earlier ones are known.
   virtual kj::Promise<Outcome<Attr>> setattr(InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle,
@@ -470,10 +472,11 @@ class Vfs {
   virtual Snapshots& snapshots() { KJ_UNIMPLEMENTED("this file system has no snapshots"); }
   virtual Offsite& offsite() { KJ_UNIMPLEMENTED("this file system has no mirrors"); }
   virtual LoadLimits& loadLimits() { KJ_UNIMPLEMENTED("this file system has no load limits"); }
+  virtual IntegrityChecks& integrity() { KJ_UNIMPLEMENTED("this file system has no stores"); }
 
   // --- the mount
   virtual void setKernel(KernelCaches& kernel) = 0;  // once its features are known
-  virtual void setCallers(Callers& callers) = 0;  // without: nobody has any
+  virtual void setCallers(Callers& callers) = 0;     // without: nobody has any
   // Before the first call. Outlives the Vfs.
   virtual kj::Promise<void> attach() = 0;
   // Resolves when the session is there and the root answers. Throws with a sentence that says what

@@ -10,6 +10,7 @@ void addDamageHealth(const GroupFacts& facts, int64_t nowSec, std::vector<Health
     all.push_back({true, "NAMESERVER_DAMAGED", "on the name server, " + facts.damage,
                    "calls that need the damaged part fail with EIO, and no backup is made",
                    "the existing backups are kept", kLoneDamageAdvice, 0});
+    all.back().hide(facts.damage);
   }
   if (facts.statesDiffer) {
     all.push_back(
@@ -30,6 +31,7 @@ void addDamageHealth(const GroupFacts& facts, int64_t nowSec, std::vector<Health
          member->name + " (name server) replaced its data from the others: " + repair.damage,
          "nothing was lost", "", "check its disk, and replace it if this happens again", 0, true,
          repair.timeSec});
+    all.back().hide(repair.damage);
   }
 }
 
@@ -45,6 +47,7 @@ status::Cluster refillStatus(Clock& clock, const std::string& name, const Refill
       "check its disk, and start the other name servers; if they cannot elect a "
       "leader without this one, run `dfs group recover`",
       clock.bootMs()};
+  sentence.hide(refill.damage().text).hide(refill.obstacle());
   return {.version = versionText(),
           .health = describeHealth(clock, {sentence}),
           .nameservers = {{.name = name, .state = status::NameServerState::RESYNCING}}};

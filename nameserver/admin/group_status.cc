@@ -254,7 +254,8 @@ void addFailoverHealth(const GroupFacts& facts, const View& view,
   }
   constexpr size_t kForFailover = 3;
   auto leader = callableFromAnywhere(facts.configuration.find(facts.self)->addresses);
-  auto command = "`dfs join " + (leader.empty() ? "HOST" : leader[0]) + " --with-nameserver`";
+  auto address = leader.empty() ? "HOST" : leader[0];
+  auto command = "`dfs join " + address + " --with-nameserver`";
   if (members.size() < kForFailover && members.size() + spare.size() >= kForFailover) {
     auto hosts = *spare.begin() + (members.size() == 1 ? " and " + *++spare.begin() : "");
     // A cluster that never had a second name server was set up that way.
@@ -263,6 +264,7 @@ void addFailoverHealth(const GroupFacts& facts, const View& view,
                        std::to_string(members.size()),
                    "if the voter fails, all calls wait", "", "on " + hosts + " run " + command, 0,
                    facts.configuration.group == 0});
+    all.back().hide(address);
   }
   if (members.size() < kForFailover || votersIn.size() < kForFailover) return;
   for (auto& [zone, voters] : votersIn) {
@@ -272,6 +274,7 @@ void addFailoverHealth(const GroupFacts& facts, const View& view,
                    "in a zone without a name server run " + command +
                        ", then `dfs group remove` for one in this zone",
                    0});
+    all.back().hide(address);
   }
 }
 
@@ -295,7 +298,9 @@ status::Health describeHealth(Clock& clock, const std::vector<HealthSentence>& s
                       .effect = s.effect,
                       .since = s.sinceSec != 0 ? isoTime(s.sinceSec) : sinceText(clock, s.sinceMs),
                       .doing = s.doing,
-                      .advice = s.advice});
+                      .advice = s.advice,
+                      .stores = s.stores,
+                      .confidential = s.confidential});
   }
   if (!health.issues.empty()) health.state = critical ? HealthState::CRITICAL : HealthState::WARN;
   return health;

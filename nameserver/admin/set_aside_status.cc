@@ -35,8 +35,11 @@ struct AffectedFiles {
   bool mayBeMore() const { return paths.size() > kAffectedFilesNamed || blocksLookedUp < blocks; }
 
   std::string text() const {
-    // The paths come last, where the gateway cuts them off.
-    auto text = counted(blocks, "block", "blocks") + " on " + stores;
+    return counted(blocks, "block", "blocks") + " on " + stores + pathsText();
+  }
+
+  std::string pathsText() const {
+    std::string text;
     size_t named = 0;
     for (auto& path : paths) {
       if (named < kAffectedFilesNamed) text += (named++ == 0 ? ", of " : ", ") + path;
@@ -65,6 +68,7 @@ void addSetAsideHealth(StoreAccess& cluster, Kv& kv, Queries& queries,
                    "`dfs set-aside ls` lists the files, `dfs set-aside extract DIR` writes out "
                    "their other contents, and `dfs set-aside drop` ends this warning",
                    0});
+    all.back().hide(setAside.pathsText());
   }
   if (!rolledBack.paths.empty() || rolledBack.mayBeMore()) {
     all.push_back({false, "FILES_ROLLED_BACK",
@@ -74,6 +78,7 @@ void addSetAsideHealth(StoreAccess& cluster, Kv& kv, Queries& queries,
                    "check the files that `dfs set-aside ls` lists; `dfs set-aside drop` ends this "
                    "notice",
                    0, true});
+    all.back().hide(rolledBack.pathsText());
   }
 }
 

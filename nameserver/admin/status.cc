@@ -114,7 +114,8 @@ std::vector<status::Recall> describeRecalls(Env& env, Sessions& sessions) {
                    .sent = r.recall.sent,
                    .waitsFor = r.recall.waitsFor,
                    .fencing = r.fencing,
-                   .waiters = r.recall.waiters});
+                   .waiters = r.recall.waiters,
+                   .waitsForChain = static_cast<uint32_t>(r.recall.waitsForChain.value)});
   }
   return all;
 }
@@ -146,7 +147,7 @@ std::vector<HealthSentence> Admin::health(std::vector<HealthSentence> sentences)
   addDamageHealth(options_.group(), env_.clock.wallTime().sec, sentences);
   addFailoverHealth(options_.group(), cluster_.view(), sentences);
   addSetAsideHealth(cluster_, kv_, queries_, sentences);
-  blocks_.damage.amendHealth(sentences);
+  blocks_.damage.amendHealth(sentences, blocks_.damage.hasFindings() && sessions_.hasMirrors());
   auto log = replicator_.status();
   if (log.full && log.members > 1) {
     sentences.push_back({true, "NAMES_FULL", "too few name servers have free disk space",

@@ -371,6 +371,7 @@ void Backups::addHealth(std::vector<HealthSentence>& all) const {
                 : "no intact backup is left",
          options_.everySec == 0 ? "automatic backups are off" : "the next backup replaces it",
          "check the disks there, then: dfs dump --to-stores", 0});
+    all.back().hide(options_.directory);
   }
   if (status_.trouble.empty()) return;
   auto& places = status_.places;
@@ -386,6 +387,7 @@ void Backups::addHealth(std::vector<HealthSentence>& all) const {
                  options_.everySec == 0 ? "automatic backups are off"
                                         : "it is retried when the next one is due",
                  "fix the cause, then: dfs dump --to-stores", 0, inDirectory && recent});
+  all.back().hide(status_.trouble);
 }
 
 }  // namespace dfs

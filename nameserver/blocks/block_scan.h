@@ -11,13 +11,13 @@
 namespace dfs {
 
 struct BlockScan {
-  BlockScan(Env& env, Kv& kv, Cluster& cluster, BlockVisitor& tails, BlockVisitor& holes,
-            BlockVisitor& policies, BlockVisitor& cold)
-      : damage(env, kv, cluster),
+  BlockScan(Env& env, Kv& kv, Cluster& cluster, DamageAudit& audit, BlockVisitor& tails,
+            BlockVisitor& holes, BlockVisitor& policies, BlockVisitor& cold)
+      : damage(audit),
         orphans(env.clock, cluster),
         scanner(env, kv, cluster, {&damage, &orphans, &tails, &holes, &policies, &cold}) {}
 
-  DamageAudit damage;
+  DamageAudit& damage;
   OrphanFinder orphans;
   BlockScanner scanner;
 };

@@ -40,7 +40,9 @@ struct Scanned : TestCluster {
     run(1000);
   }
   void startScan() {
-    scan = kj::heap<BlockScan>(process->env, kv, *cluster, seen, other, third, fourth);
+    scan = nullptr;
+    damage = kj::heap<DamageAudit>(process->env, kv, *cluster);
+    scan = kj::heap<BlockScan>(process->env, kv, *cluster, *damage, seen, other, third, fourth);
   }
   void put(BlockId block) {
     for (auto& [n, daemon] : daemons) daemon.blocks.insert(block.value);
@@ -69,6 +71,7 @@ struct Scanned : TestCluster {
   TestKv kv;
   uint64_t files = 0;
   Recorder seen, other, third, fourth;
+  kj::Own<DamageAudit> damage;
   kj::Own<BlockScan> scan;
 };
 

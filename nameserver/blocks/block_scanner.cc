@@ -83,9 +83,7 @@ BlockScanner::Due BlockScanner::findDue() {
     next = chains_.try_emplace(next, id);
     auto& chain = next++->second;
     auto& last = chain.finished;
-    // The new epochs of a backup or a removed snapshot change no member.
-    bool isChanged = last.epoch == 0 || (info.epoch - last.epoch) % kEpochStride != 0 ||
-                     requests.changed.contains(id);
+    bool isChanged = mayHaveOtherMembers(info, last.epoch) || requests.changed.contains(id);
     bool isRequested = requests.changed.contains(id) ||
                        (requests.watched.contains(id) && nowMs >= last.beganMs + kWatchGapMs);
     bool isOld =

@@ -34,6 +34,11 @@ struct ScanRequests {
   bool all = false;           // every chain, at most every 20 s; asking once is enough
 };
 
+inline bool mayHaveOtherMembers(const ChainInfo& chain, uint64_t thanInEpoch) {
+  // The new epochs of a backup or a removed snapshot change no member.
+  return thanInEpoch == 0 || (chain.epoch - thanInEpoch) % kEpochStride != 0;
+}
+
 class BlockVisitor {
  public:
   virtual bool visitsInGracePeriod() const { return false; }  // S5

@@ -8,7 +8,6 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kAuditAnswerMs = 5'000;
 constexpr size_t kDamagedPerChainMax = 4096;
 
 }  // namespace
@@ -50,6 +49,17 @@ void DamageAudit::request(ScanRequests& requests) {
   for (auto& [id, result] : results_) requests.watched.insert(id);
 }
 
+bool DamageAudit::suspects(const ChainInfo& chain) const {
+  auto checked = checked_.find(chain.id);
+  return checked == checked_.end() || mayHaveOtherMembers(chain, checked->second) ||
+         results_.contains(chain.id) || reported_.contains(chain.id);
+}
+
+void DamageAudit::begin(ChainId chain) {
+  auto* info = cluster_.view().chain(chain);
+  began_[chain] = info == nullptr ? 0 : info->epoch;
+}
+
 Task<void> DamageAudit::check(const ScanPage& page) {
   auto [partial, isFirst] = partial_.try_emplace(page.chain);
   auto& result = partial->second;
@@ -81,33 +91,26 @@ Task<void> DamageAudit::check(const ScanPage& page) {
 
 void DamageAudit::finish(ChainId chain) {
   auto result = kj::mv(partial_.extract(chain).mapped());
-  checked_.insert(chain);
+  checked_[chain] = began_[chain];
   results_.erase(chain);
   if (result.reported != Losses() || !result.files.empty() || !result.history.empty())
     results_.emplace(chain, kj::mv(result));
 }
 
 Task<void> DamageAudit::ask(NodeId node, const Blocks& reported, std::vector<Suspect>& suspects) {
-  using Answer = capnp::Response<schema::NodeControl::IntactResults>;
-  auto control = cluster_.control(node);
-  if (control == nullptr)
-    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a store is unreachable"));
-  auto request = KJ_ASSERT_NONNULL(control).intactRequest();
-  auto blocks = request.initBlocks(static_cast<uint32_t>(suspects.size()));
-  for (uint32_t i = 0; i < blocks.size(); ++i) blocks.set(i, suspects[i].use.block.value);
-  auto tried = co_await attempt(withTimeout<Answer>(env_, kAuditAnswerMs, request.send()));
-  KJ_IF_MAYBE(e, tried.failure) {
-    if (errnoOf(*e) != Errno::NOT_SUP) kj::throwFatalException(kj::mv(*e));
+  std::vector<BlockId> blocks;
+  blocks.reserve(suspects.size());
+  for (auto& suspect : suspects) blocks.push_back(suspect.use.block);
+  auto bytes = co_await askIntactBytes(env_, cluster_, node, kj::mv(blocks));
+  if (bytes.err() == Errno::NOT_SUP) {
     // Of an older store only what it reports by itself is known.
     std::erase_if(suspects, [&](auto& s) { return reported.count(s.use.block) == 0; });
     co_return;
   }
-  auto& answer = KJ_ASSERT_NONNULL(tried.value);
-  auto bytes = answer.getBytes();
-  if (answer.getErr() != Errno::OK || bytes.size() != suspects.size())
-    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a store does not serve the chain yet"));
-  for (uint32_t i = 0; i < bytes.size(); ++i)
-    suspects[i].intact = std::max(suspects[i].intact, bytes[i]);
+  if (!bytes.ok())
+    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a store does not answer for the chain"));
+  for (size_t i = 0; i < bytes->size(); ++i)
+    suspects[i].intact = std::max(suspects[i].intact, (*bytes)[i]);
   std::erase_if(suspects, [](auto& s) { return s.intact >= s.use.end; });
 }
 
@@ -119,7 +122,7 @@ size_t DamageAudit::count(std::set<InodeId> Result::*which) const {
   return static_cast<size_t>(std::unique(all.begin(), all.end()) - all.begin());
 }
 
-void DamageAudit::amendHealth(std::vector<HealthSentence>& all) {
+void DamageAudit::amendHealth(std::vector<HealthSentence>& all, bool hasMirrors) {
   size_t unchecked = 0;
   bool newlyLost = false, capped = false;
   auto changed = readReports();
@@ -132,25 +135,32 @@ void DamageAudit::amendHealth(std::vector<HealthSentence>& all) {
   }
   for (auto& [id, result] : results_) capped = capped || result.files.size() == kDamagedPerChainMax;
   if (auto files = damagedFiles()) {
-    all.insert(all.begin(), {true, "FILES_DAMAGED",
-                             (capped ? "at least " : "") + std::to_string(files) +
-                                 (files == 1 ? " file is" : " files are") +
-                                 " damaged: some data has no readable replica",
-                             "reading the lost parts fails (Input/output error)",
-                             "the errors persist until these parts are overwritten or truncated",
-                             "list the files with `dfs lost ls`, restore those that you need, and "
-                             "run `dfs lost rm`; remove the snapshots that it names",
-                             0});
+    // A mirror passes removals on, perhaps to the side that has the last intact copy.
+    const char* advice =
+        hasMirrors
+            ? "list the files with `dfs lost ls`. In a mirror, `dfs mirror sync DIR` fetches "
+              "them again; in a directory that is mirrored, copy them back from the mirror"
+            : "list the files with `dfs lost ls`, restore those that you need, and run "
+              "`dfs lost rm`; remove the snapshots that it names";
+    all.insert(all.begin(),
+               {true, "FILES_DAMAGED",
+                (capped ? "at least " : "") + std::to_string(files) +
+                    (files == 1 ? " file is" : " files are") +
+                    " damaged: some data has no readable replica",
+                "reading the lost parts fails (Input/output error)",
+                "the errors persist until these parts are overwritten or truncated", advice, 0});
   } else if (!newlyLost) {
     std::erase_if(all, [](auto& s) { return s.code == "BLOCKS_LOST"; });
   }
   if (auto old = count(&Result::history)) {
-    all.push_back({false, "HISTORY_DAMAGED",
-                   "deleted files and old versions with unreadable parts: " + std::to_string(old),
-                   "they cannot be restored in full", "they expire as usual",
-                   "`dfs lost ls --json` lists them; `dfs lost rm` drops them, and `dfs trash "
-                   "purge` also those that have intact older versions",
-                   0, true});
+    all.push_back(
+        {false, "HISTORY_DAMAGED",
+         "deleted files and old versions with unreadable parts: " + std::to_string(old),
+         "they cannot be restored in full", "they expire as usual",
+         hasMirrors ? "`dfs lost ls --json` lists them; `dfs trash purge` drops them"
+                    : "`dfs lost ls --json` lists them; `dfs lost rm` drops them, and `dfs trash "
+                      "purge` also those that have intact older versions",
+         0, true});
   }
   if (unchecked != 0) {
     all.push_back({false, "FILES_UNCHECKED", "files are being compared with the stored blocks",

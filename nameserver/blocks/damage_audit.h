@@ -5,7 +5,7 @@
 // Nothing is stored. It has a chain scanned when its lost blocks change, and repeatedly while it has
 // damage. A chain that cannot be scanned keeps its last result.
 //
-// Thread: the loop's. Owner: BlockScan; what it is given outlives it.
+// Thread: the loop's. Owner: BlockSurveys; what it is given outlives it.
 
 #include "nameserver/blocks/block_visitor.h"
 
@@ -18,11 +18,15 @@ class DamageAudit final : public BlockVisitor {
 
   bool visitsInGracePeriod() const override { return true; }
   void request(ScanRequests& requests) override;
+  void begin(ChainId chain) override;
   kj::Promise<void> visit(const ScanPage& page) override { return check(page); }
   void finish(ChainId chain) override;
 
   size_t damagedFiles() const { return count(&Result::files); }
-  void amendHealth(std::vector<HealthSentence>& all);
+  bool hasFindings() const { return !results_.empty(); }
+  bool suspects(const ChainInfo& chain) const;
+  // False: a pass with its present members has found nothing lost, and no store reports a loss.
+  void amendHealth(std::vector<HealthSentence>& all, bool hasMirrors = false);
   // Adds FILES_DAMAGED and the notices HISTORY_DAMAGED and FILES_UNCHECKED. Removes BLOCKS_LOST if
   // no file needs the lost bytes.
 
@@ -31,7 +35,7 @@ class DamageAudit final : public BlockVisitor {
   struct Losses {
     Blocks blocks;
     uint64_t unlistedBlocks = 0;  // any block of the chain may be one of them
-    uint64_t coldBlocks = 0;  // the scan tells which
+    uint64_t coldBlocks = 0;      // the scan tells which
     bool operator==(const Losses&) const = default;
   };
   struct Result {
@@ -56,7 +60,8 @@ class DamageAudit final : public BlockVisitor {
   std::map<ChainId, Losses> reported_;  // at the last readReports()
   std::map<ChainId, Result> partial_;   // of passes that are under way
   std::map<ChainId, Result> results_;   // only those that are not empty
-  std::set<ChainId> checked_;
+  std::map<ChainId, uint64_t> began_,
+      checked_;  // the epoch at the start of the current and last pass
 };
 
 }  // namespace dfs

@@ -23,6 +23,14 @@ struct HealthSentence {
   bool notice = false;  // no trouble: the cluster says what it is at
   int64_t sinceSec = 0;
   // Of the clock on the wall, in place of sinceMs: for what may have begun before this machine started.
+  std::vector<std::string> stores = {};  // the names of those that it is about, for programs
+  std::vector<std::string> confidential = {};
+  // The parts of its texts that are only for administrators: paths, addresses and quoted errors.
+
+  HealthSentence& hide(std::string part) {
+    if (!part.empty()) confidential.push_back(kj::mv(part));
+    return *this;
+  }
 };
 
 enum class HealthPart : uint8_t { STORES, UPKEEP, CLASSES };  // each takes passes over all chains
@@ -109,9 +117,9 @@ struct NodeStatus {
 
 struct StripeOutlook {
   // What the stores offer to a code.
-  uint64_t bytes = 0, bytesFree = 0;           // of user data, if all of it had that code
-  FailureTolerance tolerance = {};             // of a cold block
-  bool canHeal = false;       // another host can take the place of one that is lost
+  uint64_t bytes = 0, bytesFree = 0;  // of user data, if all of it had that code
+  FailureTolerance tolerance = {};    // of a cold block
+  bool canHeal = false;               // another host can take the place of one that is lost
   std::string obstacle = {};  // why no stripe can be made now, and the remedy; empty: one can
 };
 

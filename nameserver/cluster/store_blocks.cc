@@ -5,7 +5,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kBlockCallMs = 3'000;
+constexpr uint64_t kBlockCallMs = 3'000, kIntactCallMs = 5'000;
 
 Errno errorOfBlockCall(const kj::Exception& e) {
   return errnoOf(e) == Errno::NOT_SUP ? Errno::NOT_SUP : Errno::AGAIN;
@@ -46,6 +46,24 @@ Task<Outcome<StoredExtents>> askExtents(Env& env, StoreAccess& cluster, ChainRep
     extents.back().isLost = one.getIsLost();
   }
   co_return kj::mv(extents);
+}
+
+Task<Outcome<std::vector<uint32_t>>> askIntactBytes(Env& env, StoreAccess& cluster, NodeId store,
+                                                    std::vector<BlockId> blocks) {
+  using Answer = capnp::Response<schema::NodeControl::IntactResults>;
+  auto control = cluster.control(store);
+  if (control == nullptr) co_return Errno::AGAIN;
+  auto request = KJ_ASSERT_NONNULL(control).intactRequest();
+  auto list = request.initBlocks(blocks.size());
+  for (unsigned i = 0; i < list.size(); ++i) list.set(i, blocks[i].value);
+  auto tried = co_await attempt(withTimeout<Answer>(env, kIntactCallMs, request.send()));
+  KJ_IF_MAYBE(e, tried.failure) co_return errorOfBlockCall(*e);
+  auto& answer = KJ_ASSERT_NONNULL(tried.value);
+  auto told = answer.getBytes();
+  if (answer.getErr() != Errno::OK || told.size() != blocks.size()) co_return Errno::AGAIN;
+  std::vector<uint32_t> intact;
+  for (auto bytes : told) intact.push_back(bytes);
+  co_return intact;
 }
 
 Task<Inventory> askInventory(Env& env, kj::Maybe<schema::NodeControl::Client> store, BlockId above,

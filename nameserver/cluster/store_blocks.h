@@ -25,8 +25,8 @@ std::vector<ChainReplica> servingReplicas(const View& view, ChainId chain);  // 
 
 struct StoredExtent {
   BlockId block;
-  uint64_t epoch = 0, version = 0;  // of its last update
-  uint32_t length = 0;              // 0: it is not there
+  uint64_t epoch = 0, version = 0;    // of its last update
+  uint32_t length = 0;                // 0: it is not there
   std::optional<HoleMap> holes = {};  // none: it is not there, or the store is too old to tell
   ErasureCode code = {};              // none: it has replicas
   bool isLost = false;  // only from the head: it is cold, and a part cannot be decoded
@@ -36,6 +36,10 @@ using StoredExtents = std::vector<StoredExtent>;
 Task<Outcome<StoredExtents>> askExtents(Env& env, StoreAccess& cluster, ChainReplica replica,
                                         std::vector<BlockId> blocks);
 // In the order of `blocks`: at most kInventoryBlocksMax, all of one chain.
+
+Task<Outcome<std::vector<uint32_t>>> askIntactBytes(Env& env, StoreAccess& cluster, NodeId store,
+                                                    std::vector<BlockId> blocks);
+// As NodeControl.intact: for each block, its length up to the first lost unit.
 
 struct Inventory {
   std::vector<BlockId> blocks = {};  // in order; perhaps fewer than were asked for

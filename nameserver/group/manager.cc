@@ -70,7 +70,12 @@ Task<GroupAnswer> GroupManager::lead(MemberId member) {
 }
 
 Task<GroupAnswer> GroupManager::finalize(bool planOnly) {
-  return inTurn([this, planOnly]() { return finalizeNow(planOnly); });
+  return inTurn([this, planOnly]() { return finalizeNow(planOnly, std::nullopt); });
+}
+
+Task<void> GroupManager::finalizeFor(Feature feature) {
+  auto finalized = inTurn([this, feature]() { return finalizeNow(false, feature); });
+  co_await kj::mv(finalized);
 }
 
 GroupAnswer GroupManager::reserve(const std::string& name, uint32_t membersMax) {
@@ -164,7 +169,7 @@ Task<GroupAnswer> GroupManager::leadNow(MemberId id) {
   co_return GroupAnswer{Errno::OK, member.name + " leads"};
 }
 
-Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly) {
+Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly, std::optional<Feature> firstUse) {
   auto facts = facts_();
   for (auto& member : facts.configuration.members) {
     if (facts.of(member).reachable) continue;
@@ -173,6 +178,10 @@ Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly) {
                                            "start it, or remove it with `dfs group remove`"};
   }
   auto format = upgradeFormat(facts);
+  if (firstUse) {
+    format = std::min(format, kFirstUseFormatMax);
+    if (!supports(format, *firstUse) || format < facts.format) format = facts.format;
+  }
   auto number = std::to_string(format);
   if (format == facts.format) {
     co_return GroupAnswer{Errno::OK,

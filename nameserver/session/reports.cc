@@ -105,6 +105,7 @@ void SessionReports::addRecallHealth(std::vector<HealthSentence>& all) {
                    "check that client and what it waits for; a client that does not respond for " +
                        std::to_string(kSessionLeaseMs / 1000) + " s is evicted automatically",
                    r.recall.sinceMs});
+    all.back().hide(r.path);
   }
 }
 
@@ -149,6 +150,7 @@ void SessionReports::addClientHealth(std::vector<HealthSentence>& all) {
          "hour",
          "nothing if they were killed; otherwise check that machine and its network",
          silent.sinceMs, silent.replaced});
+    all.back().hide(silent.what);
   }
 }
 

@@ -85,6 +85,7 @@ class RestrictedSession final : public schema::Session::Server {
     request.setIno(context.getParams().getIno());
     request.setSequence(context.getParams().getSequence());
     request.setWaitsFor(context.getParams().getWaitsFor());
+    request.setWaitsForChain(context.getParams().getWaitsForChain());
     return pass(context, kj::mv(request));
   }
   kj::Promise<void> unpin(UnpinContext context) override {
@@ -455,6 +456,8 @@ class RestrictedSession final : public schema::Session::Server {
     request.setCredentials(context.getParams().getCredentials());
     confinement_().rewrite(request.getCredentials());
     request.setChange(context.getParams().getChange());
+    if (confinement_().concerns(InodeId(context.getParams().getRollsBack())))
+      request.setRollsBack(context.getParams().getRollsBack());
     if (request.getChange().isPin() || request.getChange().isUnpin())
       return pass(context, kj::mv(request));  // a read-only machine copies from snapshots too
     return change(context, kj::mv(request), unlessReadOnly);
@@ -491,6 +494,26 @@ class RestrictedSession final : public schema::Session::Server {
                  [directory](Confinement& c) { return c.see(directory); });
   }
   kj::Promise<void> setPolicy(SetPolicyContext context) override { return forbid(context); }
+  kj::Promise<void> metadataFormat(MetadataFormatContext context) override {
+    return forbid(context);
+  }
+
+  // --- lost data ---
+
+  kj::Promise<void> checkFile(CheckFileContext context) override {
+    auto params = context.getParams();
+    auto request = inner_.checkFileRequest();
+    request.setIno(params.getIno());
+    request.setSnapshot(params.getSnapshot());
+    request.setFirst(params.getFirst());
+    request.setSuspectedOnly(params.getSuspectedOnly());
+    return query(context, kj::mv(request),
+                 [file = InodeId(params.getIno()), snapshot = params.getSnapshot()](
+                     Confinement& c) { return c.readIn(snapshot, file); });
+  }
+  kj::Promise<void> suspectsLoss(SuspectsLossContext context) override {
+    return pass(context, inner_.suspectsLossRequest());
+  }
 
  private:
   template <typename Context, typename Request>

@@ -60,6 +60,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
                 surveys.cold),
       snapshotFence_(env, queries, cluster, cluster),
       restoredBlocks_(env, queries, cluster),
+      integrity_(env, queries, cluster, surveys.damage, restoredBlocks_),
       holes_(env, queries, replicator, cluster, stamper_, table_, leases_, caches_.watches(),
              quotaAdmission_),
       tails_(env, queries, replicator, cluster, cluster, table_, leases_.table()),
@@ -77,7 +78,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       history_(queries, replicator, stamper_, table_, grace_, leases_, barrier_, restoredBlocks_,
                caches_.watches(), treeRequests_),
       admission_(queries, replicator, table_, pins_, leases_, barrier_, quotaAdmission_,
-                 restoredBlocks_),
+                 integrity_),
       proposer_(queries, replicator, stamper_, table_, holders_, leases_, barrier_, quotaAdmission_,
                 holes_, tasks_),
       replies_(queries, pins_, leases_, caches_, grants_),
@@ -234,6 +235,9 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE_CONFIRMED(policies, Policies, policies_)
   DFS_ROUTE_CONFIRMED(planPolicy, PlanPolicy, policies_)
   DFS_ROUTE_CONFIRMED(setPolicy, SetPolicy, policies_)
+  DFS_ROUTE_CONFIRMED(checkFile, CheckFile, integrity_)
+  DFS_ROUTE_CONFIRMED(suspectsLoss, SuspectsLoss, integrity_)
+  DFS_ROUTE_CONFIRMED(metadataFormat, MetadataFormat, treeRequests_)
 #undef DFS_ROUTE
 #undef DFS_ROUTE_CONFIRMED
 

@@ -13,6 +13,7 @@
 #include "nameserver/session/calls/client_recovery.h"
 #include "nameserver/session/calls/command_audit.h"
 #include "nameserver/session/calls/history_service.h"
+#include "nameserver/session/calls/integrity_service.h"
 #include "nameserver/session/calls/limit_service.h"
 #include "nameserver/session/calls/metadata_reads.h"
 #include "nameserver/session/calls/policy_service.h"
@@ -87,6 +88,9 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   SnapshotSummary snapshotSummary() { return snapshots_.summary(); }
   OffsiteSummary offsiteSummary() { return offsite_.summary(); }
   std::vector<MirroredDirectory> mirrored() { return offsite_.mirrored(); }
+  bool hasMirrors() {
+    return !offsiteSummary().mirrors.empty() || !mirrored().empty();
+  }  // at either end
 
  private:
   struct WeakRef;
@@ -127,6 +131,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   PolicyService policies_;
   SnapshotFence snapshotFence_;
   RestoredBlocks restoredBlocks_;
+  IntegrityService integrity_;
   HoleAudit holes_;
   TailTrimmer tails_;
   OrphanReaper reaper_;

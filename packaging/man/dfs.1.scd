@@ -20,7 +20,7 @@ The cluster is selected by *--root*, *--nameserver*, a path inside a mount, DFS_
 	Print the version and exit.
 
 All commands take the next two options, except *init*, *join*, *leave*, *node add*, *load*, *rescue*, *stats*, *bench*, *why*, *sync*, *umount*,
-*remount*, *dev*, *config* and *version*:
+*remount*, *dev*, *config*, *help* and *version*:
 
 *--root* _DIR_
 	The cluster created by *dfs dev up --root* _DIR_.
@@ -29,6 +29,20 @@ All commands take the next two options, except *init*, *join*, *leave*, *node ad
 	A name server of the cluster. Any member of a group will do: the others are discovered from it and cached (see *FILES*).
 
 In a secure cluster, commands need this machine's key, which only root can read. A path inside a mount selects that mount's key.
+
+For some commands a path only selects the cluster. Given any directory but the cluster's root, also as a mount point, those that change or
+serve more than that directory say so. *dfs replicas* then refuses to lower the count, and *dfs invite client* refuses without *--path*.
+
+A command that only shows its plan says "nothing was changed" on standard error, and has the key _planOnly_ in JSON. The word list is accepted
+for each ls.
+
+# DFS HELP [COMMAND...]
+
+Describes a command, as its *--help* does.
+
+*--all*
+	List all commands. SCOPE says what a path means: _path_, it acts only there; _report_ and _cluster_, it selects the cluster. The other
+	columns say what the command does without its option for consent, where _plan_ exits with 0, and whether it may finalize an upgrade.
 
 # DFS INIT
 
@@ -778,6 +792,7 @@ read and restore it.
 _TIME_ is 2026-01-31, 2026-01-31T12:00 or "2026-01-31 12:00:30.25" in local time, the same with Z or +01:00, @SECONDS since 1970, or an
 age like 90s, 2h or 3d by this machine's clock. In a mount, _DIR_/.snap/_TIME_ is the directory as it was, read-only; ages do not work
 there. *--at* also accepts the name of a snapshot of an existing directory on the path; of several with that name, the nearest counts.
+Unless a snapshot has that name, it accepts yesterday (24 hours ago) and ages like 2w.
 
 Other users cannot read root's key for a secure cluster, nor access the sockets of an embedded or dev cluster that root has started. Given paths inside one mount, the mount
 runs *trash*, *log*, *restore*, *keep*, *ls*, *cat*, *info*, *du*, *quota*, *policy* and *snapshot* (except *run*) on their behalf,
@@ -842,6 +857,9 @@ Shows the retention rule for a directory and everything below it. With options, 
 *--enforce*, *--no-enforce*
 	For administrators. Below an enforced rule, only another enforced rule can keep more; existing rules that do are overridden. Users cannot
 	take snapshots of any part of the tree, and their schedules pause; existing snapshots stay. Without either option that is left as it is.
+
+*-y*, *--yes*
+	Do not ask on a terminal before setting a rule that keeps less.
 
 *--json*
 	Print JSON.
@@ -976,9 +994,9 @@ deleted. The directory's owner can take one; where a quota or an enforced retent
 	removed. A terminal shows the progress. If another user may have changed which snapshot _NAME_ means, by taking one or by renaming
 	a directory, the exit code is 8; *--force* uses the nearest snapshot of that name.
 
-*dfs snapshot schedule* _DIR_ [*--every* _DURATION_] [*--keep* _N_ | *--off*]
+*dfs snapshot schedule* _DIR_ [*--every* _DURATION_] [*--keep* _N_ [*--owner* _USER_] | *--off*]
 	Shows the schedules, or sets the one for an interval like 15m, 1h or 7d, which keeps its newest _N_ snapshots. *--off* ends that
-	schedule, or all without *--every*; their snapshots stay.
+	schedule, or all without *--every*; their snapshots stay. With *--owner*, root sets it in the name of the directory's owner.
 
 *dfs snapshot diff* _DIR_ _A_ _B_ [*-0* | *--null*]
 	Lists what differs in _DIR_ from snapshot _A_ to snapshot _B_, as far as you could list it in them. A line has a mark and a path,
@@ -997,8 +1015,8 @@ deleted. The directory's owner can take one; where a quota or an enforced retent
 
 # DFS SETTINGS DIR
 
-Prints the storage policies, quotas, snapshot schedules and retention rules at and below _DIR_ as a script: *sh* _FILE_ _COPY_ sets them on a restored copy.
-For administrators.
+Prints the storage policies, quotas, snapshot schedules and retention rules at and below _DIR_ as a script, and for the cluster's root the load limits.
+Run *sh* _FILE_ _COPY_ *policies* before the files are restored, and *sh* _FILE_ _COPY_ afterwards. For administrators.
 
 # DFS MIRROR
 
@@ -1024,7 +1042,7 @@ Keeps _DIR_ a read-only copy of a directory in another cluster, which it pulls o
 
 *dfs mirror promote* _DIR_ [*--offline* | *--planned*]
 	Makes it an ordinary, writable directory with the contents of its last complete copy. If the source was demoted, a last update comes first.
-	With *--planned* it fails unless the source is read-only and _DIR_ has all of its changes. If undoing half an update needs data that is
+	With *--planned* it fails unless the source is read-only and _DIR_ can read all of its files. If undoing half an update needs data that is
 	lost, this and *rm* leave those files out, list them, and exit with 3.
 
 *dfs mirror demote* _DIR_ [_SOURCE_] [*-y* | *--yes*]

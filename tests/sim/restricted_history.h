@@ -195,6 +195,9 @@ inline std::map<std::string, Errno> everyCallAbout(RawSession& s, InodeId ino, I
   auto plan = server.planPolicyRequest();
   plan.initSet().setDirectory(ino.value);
   all["planPolicy"] = s.ask(plan).getErr();
+  auto check = server.checkFileRequest();
+  check.setIno(ino.value);
+  all["checkFile"] = s.ask(check).getErr();
   all["versions"] = inScope(s, server.versionsRequest(), ino, "secret").getErr();
   all["deleted"] = inScope(s, server.deletedRequest(), ino).getErr();
   all["purge"] = inScope(s, server.purgeRequest(), ino).getErr();

@@ -6,9 +6,26 @@
 
 #include <unistd.h>
 
+#include <sys/stat.h>
 #include <iostream>
 
 namespace dfs {
+namespace {
+
+bool haveOneDestination(int first, int second) {
+  struct stat one {
+  }, other{};
+  return fstat(first, &one) == 0 && fstat(second, &other) == 0 && one.st_dev == other.st_dev &&
+         one.st_ino == other.st_ino;
+}
+
+}  // namespace
+
+void sayPlanOnly(bool isJson) {
+  if (!isJson && !haveOneDestination(STDOUT_FILENO, STDERR_FILENO)) std::cout << kPlanOnly << "\n";
+  std::cout.flush();
+  std::cerr << kPlanOnly << std::endl;
+}
 
 bool isOnTerminal() {
   return isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0;

@@ -10,6 +10,7 @@
 #include "tools/backup/device_number.h"
 #include "tools/backup/snapshot_mount.h"
 #include "tools/files/refusal.h"
+#include "tools/transfer/first_use.h"
 
 #include <unistd.h>
 
@@ -86,7 +87,9 @@ class SnapshotRun {
 
   Task<int> run() {
     co_await removeUnused();
+    auto firstUse = co_await FirstUse::begin(remote_, Feature::SNAPSHOTS);
     co_await takeSnapshot();
+    co_await firstUse.end();
     SnapshotPlace place{options_.nameservers, options_.clusterPath, directory_->ino,
                         snapshot_.name};
     co_await mount_.start(place, deviceMinorFor(directory_->ino, options_.jobName));

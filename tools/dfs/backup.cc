@@ -4,6 +4,7 @@
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
 #include "fuse-client/paths/new_file.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/verb.h"
 #include "tools/rescue/rescue.h"
 #include "tools/transfer/local.h"
@@ -79,9 +80,7 @@ int dumpToFile(ClusterClient& cluster, const std::string& given) {
   return kExitOk;
 }
 
-int dump(Where where, BackupRequest asked) {
-  if (asked.toStores && where.path.empty() && where.root.empty() && where.nameservers.empty())
-    std::swap(where.path, asked.file);
+int dump(const Where& where, const BackupRequest& asked) {
   if (asked.toStores != asked.file.empty())
     failCommand(kExitUsage, "give either a backup file or --to-stores");
   if (asked.file == "-" && isatty(STDOUT_FILENO) != 0)
@@ -97,7 +96,7 @@ int load(const BackupRequest& asked) {
     (void)kj::runCatchingExceptions([&]() { findNameservers({above, {}, ""}); });
   }
   auto code = loadBackup(asked.sources, asked.directory, {!asked.yes, asked.file, asked.newKey});
-  if (!asked.yes) std::cout << kPlanOnly;
+  if (!asked.yes) sayPlanOnly();
   return code;
 }
 
@@ -114,7 +113,12 @@ void addBackup(Tool& tool) {
       "The backup holds the namespace, attributes and block lists; file data stays on the stores.\n"
       "Example:\n"
       "  dfs dump metadata.dump /mnt/dfs");
-  tool.setAction(verb, [&tool, asked]() { return dump(tool.where, *asked); });
+  auto sortWords = [&where = tool.where, asked]() {
+    if (asked->toStores && where.path.empty() && where.root.empty() && where.nameservers.empty())
+      std::swap(where.path, asked->file);
+  };
+  tool.setAction(
+      verb, [&tool, asked]() { return dump(tool.where, *asked); }, sortWords);
 
   verb = tool.app.add_subcommand("load",
                                  "Restore a name server's data directory from a metadata backup");

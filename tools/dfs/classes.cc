@@ -99,9 +99,8 @@ void addClasses(Tool& tool) {
   addClusterOptions(tool, on, true);
   on->add_flag("-y,--yes", asked->yes, "Proceed without asking");
   on->add_flag("--force", asked->force, "Proceed even if the class of a store is not known");
-  tool.setAction(verb, [&tool, asked, on]() {
-    return on->parsed() ? turnClassesOn(tool.where, *asked) : showClasses(tool.where, *asked);
-  });
+  tool.setAction(verb, [&tool, asked]() { return showClasses(tool.where, *asked); });
+  tool.setAction(on, [&tool, asked]() { return turnClassesOn(tool.where, *asked); });
 }
 
 }  // namespace dfs

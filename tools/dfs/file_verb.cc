@@ -3,6 +3,7 @@
 #include "common/host/mount_note.h"
 #include "common/program/command_failure.h"
 #include "common/text/time_text.h"
+#include "tools/admin/confirmation.h"
 #include "tools/files/deputy.h"
 
 #include <unistd.h>
@@ -70,16 +71,11 @@ bool needsDeputy(const FileVerb& verb, const std::vector<Place>& places) {
   }
   if (first.nameservers.front().starts_with("unix:")) return areClosedSockets(first.nameservers);
   // Over TCP root's mount has deputies only if it uses a key.
-  return geteuid() != 0 && first.owner == 0 && access(deputySocket(first.device).c_str(), F_OK) == 0;
+  return geteuid() != 0 && first.owner == 0 &&
+         access(deputySocket(first.device).c_str(), F_OK) == 0;
 }
 
-std::string commandName(const CLI::App& line) {
-  auto* parent = line.get_parent();
-  return parent == nullptr ? "dfs" : commandName(*parent) + " " + line.get_name();
-}
-
-int runVerb(const Where& where, FileVerb& verb) {
-  readValues(verb);
+int runSteps(const Where& where, FileVerb& verb) {
   auto words = verb.paths;
   if (words.empty()) words.push_back(defaultPlace(where));
   if (verb.lastIsTarget && words.size() < 2) failCommand(kExitUsage, "the target is missing");
@@ -105,12 +101,26 @@ int runVerb(const Where& where, FileVerb& verb) {
   if (byDeputy) return askDeputy(places[0].device, verb.step, verb, kj::mv(operands));
   refuseClosedSockets(places[0].nameservers);
   Remote remote(places[0].nameservers, {places[0].subdir, places[0].top},
-                commandName(*verb.line).c_str());
+                ("dfs " + commandName(*verb.line)).c_str());
   if (verb.effect != Effect::READS) remote.tree().prepareForChanges();
   Job job(remote, kj::mv(operands), !verb.quiet);
   auto step = [&](const Operand& operand) { return verb.step(job, verb, operand); };
   remote.run(job.each(step, verb.json));
   return job.exitCode();
+}
+
+int runVerb(const Where& where, FileVerb& verb) {
+  readValues(verb);
+  if (verb.questionIfUnsafe != nullptr) {
+    // In two runs, because a deputy has no terminal.
+    auto trial = verb;
+    trial.dryRun = true;
+    trial.json = false;
+    auto code = runSteps(where, trial);
+    if (code != kExitOk && code != kExitUnsafe && code != kExitPartial) return code;
+    if (code != kExitOk) confirm(verb.questionIfUnsafe);
+  }
+  return runSteps(where, verb);
 }
 
 }  // namespace

@@ -21,6 +21,8 @@ struct FileVerb : FileOptions {
   std::string directory, to, beforeText, modeText, minAgeText;
   std::function<void()> prepare;  // converts the arguments of this verb alone; throws (usage)
 
+  const char* questionIfUnsafe = nullptr;  // is asked if a dry run ends with kExitUnsafe
+
   void flag(const char* names, bool& value, const char* help) {
     line->add_flag(names, value, help);
   }

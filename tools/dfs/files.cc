@@ -1,6 +1,7 @@
 // The command lines of the verbs on files and on their past. tools/files does their work.
 
 #include "common/text/time_text.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/file_verb.h"
 
 namespace dfs {
@@ -153,7 +154,13 @@ void addPast(Tool& tool) {
       keep.line->add_flag("--no-enforce", keep.unenforce, "Allow them again")->excludes(enforce);
   keep.line->add_flag("--inherit", keep.inherit, "Inherit the rule of the parent directory")
       ->excludes(days, age, enforce, unenforce);
+  keep.flag("-y,--yes", keep.yes, "Do not ask first on a terminal");
   keep.offerJson();
+  keep.prepare = [&keep]() {
+    bool mayKeepLess = keep.days || keep.inherit || !keep.minAgeText.empty();
+    if (mayKeepLess && !keep.yes && isTypedOnTerminal())
+      keep.questionIfUnsafe = "Drop the history that the new rule does not keep?";
+  };
 }
 
 }  // namespace dfs

@@ -1,6 +1,7 @@
 // dfs fsck: its options, steps and exit codes.
 
 #include "common/program/command_failure.h"
+#include "tools/admin/confirmation.h"
 #include "tools/fsck/output.h"
 #include "tools/fsck/repair.h"
 #include "tools/fsck/scan.h"
@@ -28,7 +29,7 @@ struct Output {
 int report(ClusterClient& cluster, const fsck::Checked& checked, const Output& output) {
   auto describe = [&](const fsck::Problem& problem) { return fsck::textOf(cluster, problem); };
   if (output.json) {
-    fsck::printJson(std::cout, checked, describe);
+    fsck::printJson(std::cout, checked, describe, output.repair && !output.yes);
   } else {
     fsck::printText(std::cout, checked, describe, output.verbose);
   }
@@ -49,8 +50,8 @@ int run(const Where& where, const Output& output) {
   auto repairs = fsck::planRepairs(checked, output.discardKept);
   if (!output.yes) {
     auto code = report(cluster, checked, output);
-    out << "plan: every replica is read, and bad ones are replaced; " << repairs.text() << "\n"
-        << kPlanOnly;
+    out << "plan: every replica is read, and bad ones are replaced; " << repairs.text() << "\n";
+    sayPlanOnly(output.json);
     return code;
   }
   out << repairs.text() << "\n";

@@ -5,6 +5,7 @@
 #include "common/async/retry.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/group_status.h"
 #include "tools/status/group_text.h"
 
@@ -105,8 +106,8 @@ int reportGroupAnswer(const GroupReport& answer, bool planOnly) {
   if (answer.err == Errno::BUSY) failCommand(kExitUnsafe, answer.text);
   if (answer.err == Errno::NO_ENT) failCommand(kExitNotFound, answer.text);
   if (answer.err != Errno::OK) failCommand(kExitFailed, answer.text);
-  std::cout << (planOnly ? "plan: " : "") << shown(answer.text) << "\n"
-            << (planOnly ? kPlanOnly : "");
+  std::cout << (planOnly ? "plan: " : "") << shown(answer.text) << "\n";
+  if (planOnly) sayPlanOnly();
   return kExitOk;
 }
 

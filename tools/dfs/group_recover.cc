@@ -5,6 +5,7 @@
 #include "common/host/group_memory.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/group.h"
 #include "tools/dfs/group_status.h"
 #include "tools/files/report.h"
@@ -207,8 +208,11 @@ int recoverGroup(const Where& where, bool planOnly) {
   auto& chosen = leader != nullptr ? *leader : newest;
   std::cout << surveyTable(survey, chosen.state());
   explainRecovery(chosen, leader != nullptr);
-  std::cout << (planOnly ? kPlanOnly : "recovering; this takes 10 seconds or more\n") << std::flush;
-  if (planOnly) return kExitOk;
+  if (planOnly) {
+    sayPlanOnly();
+    return kExitOk;
+  }
+  std::cout << "recovering; this takes 10 seconds or more" << std::endl;
   auto answer = withTimeout(cluster.env(), kRecoverMs, sendToGroup(chosen.group.recoverRequest()));
   reportGroupAnswer(answer.wait(cluster.scope()), false);
   explainNextSteps(chosen, leader != nullptr);

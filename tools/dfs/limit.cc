@@ -11,13 +11,11 @@
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
 #include "tools/status/load_text.h"
+#include "tools/transfer/first_use.h"
 #include "tools/transfer/remote.h"
 
 #include <nlohmann/json.hpp>
 
-#include <pwd.h>
-
-#include <charconv>
 #include <iostream>
 
 namespace dfs {
@@ -40,11 +38,7 @@ LoadLimit limitSubjectOf(const LimitArguments& a) {
     if (!limit.isValid()) failCommand(kExitUsage, "that is too long for the name of a machine");
     return limit;
   }
-  if (auto* account = getpwnam(a.user.c_str())) return {.uid = account->pw_uid};
-  auto* end = a.user.data() + a.user.size();
-  if (std::from_chars(a.user.data(), end, limit.uid).ptr != end || !limit.isValid())
-    failCommand(kExitNotFound, "this machine knows no user " + a.user + "; give a name or a uid");
-  return limit;
+  return {.uid = userCalled(a.user)};
 }
 
 LoadCounts limitRatesOf(const LimitArguments& a) {
@@ -139,8 +133,10 @@ Task<void> changeLimit(Remote& remote, LoadLimit limit, uint32_t forSec, bool js
   auto subject = limitSubjectText(limit);
   if (old.entries.empty() && !limit.hasRates())
     failCommand(kExitNotFound, subject + " has no limit; `dfs limit ls` lists them");
+  auto firstUse = co_await FirstUse::begin(remote, Feature::LOAD_LIMITS);
   auto err =
       co_await remote.answered(remote.vfs().loadLimits().set(limit, forSec, remote.caller()));
+  co_await firstUse.end();
   checkLimitCall(err);
   if (!json && !old.entries.empty()) {
     std::cout << (limit.hasRates() ? "replaced" : "removed") << " the limit of " << shown(subject)

@@ -1,18 +1,16 @@
 // dfs locks: who has locked which files, and who waits for that; breaking a lock.
 
-#include "common/posix/file_lock.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/table_text.h"
-#include "common/text/time_text.h"
 #include "tools/admin/confirmation.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
+#include "tools/status/lock_list.h"
 
 #include <kj/debug.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <nlohmann/json.hpp>
 
 #include <iostream>
 #include <memory>
@@ -21,68 +19,10 @@
 namespace dfs {
 namespace {
 
-using OrderedJson = nlohmann::ordered_json;
-
-struct ListedLock {
-  uint64_t ino;
-  std::string path, host, mount;
-  int64_t pid;
-  std::string call, kind;
-  uint64_t start;
-  std::optional<uint64_t> end;  // none: to the end of the file, however far
-  bool waiting;
-  std::string since;
-  std::optional<uint32_t> uid;  // none: its mount or the name server is too old to tell
-  uint64_t session, owner;
-};
-
 struct LocksOptions {
   bool json = false, breaks = false, yes = false, force = false;
   std::optional<uint32_t> pid;
 };
-
-std::string rangeText(const ListedLock& lock) {
-  if (!lock.end) return lock.start == 0 ? "all" : std::to_string(lock.start) + "-";
-  return std::to_string(lock.start) + "-" + std::to_string(*lock.end);
-}
-
-ListedLock listedLock(schema::Admin::Lock::Reader lock, const std::string& path) {
-  return {.ino = lock.getIno(),
-          .path = path,
-          .host = lock.getHost().cStr(),
-          .mount = lock.getMount().cStr(),
-          .pid = lock.getPid(),
-          .call = lock.getFlock() ? "flock" : "fcntl",
-          .kind = lock.getWrite() ? "write" : "read",
-          .start = lock.getStart(),
-          .end = lock.getEnd() < kLockEnd ? std::optional(lock.getEnd()) : std::nullopt,
-          .waiting = lock.getWaiting(),
-          .since = isoTime(static_cast<int64_t>(lock.getSinceMs() / 1000)),
-          .uid = lock.getUid() == kUnknownUid ? std::nullopt : std::optional(lock.getUid()),
-          .session = lock.getSession(),
-          .owner = lock.getOwner()};
-}
-
-OrderedJson locksJson(const std::vector<ListedLock>& locks) {
-  auto list = OrderedJson::array();
-  OwnerNames owners;
-  for (auto& lock : locks) {
-    list.push_back({{"ino", lock.ino},
-                    {"path", lock.path},
-                    {"host", lock.host},
-                    {"mount", lock.mount},
-                    {"pid", lock.pid},
-                    {"call", lock.call},
-                    {"kind", lock.kind},
-                    {"start", lock.start},
-                    {"end", lock.end ? OrderedJson(*lock.end) : OrderedJson()},
-                    {"waiting", lock.waiting},
-                    {"since", lock.since},
-                    {"uid", lock.uid ? OrderedJson(*lock.uid) : OrderedJson()},
-                    {"user", lock.uid ? OrderedJson(owners.user(*lock.uid)) : OrderedJson()}});
-  }
-  return list;
-}
 
 std::vector<ListedLock> allLocks(ClusterClient& cluster, uint64_t only) {
   // only: an inode; 0: all.
@@ -93,11 +33,9 @@ std::vector<ListedLock> allLocks(ClusterClient& cluster, uint64_t only) {
     request.setAbove(above);
     request.setLocksMax(only == 0 ? 0 : 1);
     auto answer = cluster.ask(request.send());
-    std::string path;
-    for (auto lock : answer.getLocks()) {
-      if (lock.getIno() != above) path = lock.getPath().cStr();
-      above = lock.getIno();
-      if (only == 0 || above == only) all.push_back(listedLock(lock, path));
+    for (auto& lock : listedLocks(answer.getLocks())) {
+      above = lock.ino;
+      if (only == 0 || above == only) all.push_back(kj::mv(lock));
     }
     if (answer.getAtEnd() || answer.getLocks().size() == 0 || only != 0) return all;
   }
@@ -115,7 +53,7 @@ void printLocks(const std::vector<ListedLock>& locks) {
     auto path = lock.path;
     auto place = lock.host + ":" + lock.mount;
     if (path.empty()) path = "(removed, inode " + std::to_string(lock.ino) + ")";
-    rows.push_back({lock.call, lock.kind, lock.waiting ? "waits" : "held", rangeText(lock),
+    rows.push_back({lock.call, lock.kind, lock.waiting ? "waits" : "held", lockRangeText(lock),
                     std::to_string(lock.pid), lock.since, lock.uid ? owners.user(*lock.uid) : "",
                     place, path});
   }
@@ -214,7 +152,7 @@ int breakListedLocks(const Where& where, const LocksOptions& options) {
     std::cout << "These programs will get I/O errors on the file, and may leave it half written."
               << std::endl;
     if (!isOnTerminal()) {
-      std::cout << kPlanOnly;
+      sayPlanOnly();
       return kExitOk;
     }
     confirm("Break these locks?");
@@ -265,7 +203,8 @@ void addLocks(Tool& tool) {
     ClusterClient cluster(tool.where, kGlanceMs);
     auto locks = allLocks(cluster, lockedInode(cluster, tool.where));
     if (options->json) {
-      std::cout << dumped(OrderedJson{{"schema", 1}, {"locks", locksJson(locks)}}) << "\n";
+      OwnerNames owners;
+      std::cout << locksJson(locks, [&owners](uint32_t uid) { return owners.user(uid); }) << "\n";
     } else {
       printLocks(locks);
     }

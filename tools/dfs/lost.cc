@@ -56,6 +56,8 @@ class LostReport {
     for (auto& name : file.names) {
       if (loss.holder != Loss::LIVE || !scope_.contains(name)) continue;
       isNamed = true;
+      for (auto& [top, end] : mirrorEnds_)
+        end.lost += loss.isCertain && (top == "/" || name.starts_with(top + "/"));
       if (prints) entry(loss, state, "files", name);
     }
     bool isOld = file.deletedAs && scope_.contains(*file.deletedAs);
@@ -79,6 +81,14 @@ class LostReport {
     }
   }
 
+  void noteMirrors(const status::Cluster& status) {
+    for (auto& one : status.mirrors) mirrorEnds_[one.path].isMirror = true;
+    for (auto& one : status.mirrored) mirrorEnds_.try_emplace(one.path);
+  }
+  bool concernsMirrors() const {
+    return std::ranges::any_of(mirrorEnds_, [](auto& one) { return one.second.lost != 0; });
+  }
+
   uint64_t lost() const { return lost_; }
   uint64_t old() const { return old_; }
 
@@ -89,6 +99,14 @@ class LostReport {
       std::cerr << counted(old_, "deleted file or old version has",
                            "deleted files and old versions have")
                 << " lost data\n";
+    }
+    for (auto& [top, end] : mirrorEnds_) {
+      if (end.lost == 0) continue;
+      std::cerr << shown(top) << ", which has " << end.lost << " of them, "
+                << (end.isMirror
+                        ? "is a mirror: `dfs mirror sync` fetches them again\n"
+                        : "is mirrored: copy them back from the mirror. If you remove them, "
+                          "its next update does so too\n");
     }
   }
 
@@ -114,13 +132,22 @@ class LostReport {
     }
   }
 
-  void end() const { std::cout << (options_.json ? list_.end() : "") << std::flush; }
+  void end(bool isPlan) {
+    if (isPlan) list_.markPlanOnly();
+    std::cout << (options_.json ? list_.end() : "") << std::flush;
+  }
 
  private:
+  struct MirrorEnd {
+    bool isMirror = false;  // otherwise a source
+    uint64_t lost = 0;
+  };
+
   const LostOptions& options_;
   const LostScope& scope_;
   JsonList list_;
   uint64_t lost_ = 0, unavailable_ = 0, old_ = 0;
+  std::map<std::string, MirrorEnd> mirrorEnds_;  // by path
   std::set<std::string> snapshots_;
   InodeId lastInSnapshots_;
   std::set<std::string> printed_;  // the paths of that file in snapshots
@@ -157,10 +184,11 @@ LostScope findLostScope(const Where& where, const std::string& directory, bool c
   return {place.nameservers, trimmed({top.begin(), top.size()}), trimmed(directory)};
 }
 
-int listLost(const LostOptions& options, const LostScope& scope, const char* lastWords) {
+int listLost(const LostOptions& options, const LostScope& scope, bool isPlan) {
   ClusterClient cluster({.nameservers = scope.nameservers});
   LostFinder finder(cluster);
   LostReport report(options, scope);
+  report.noteMirrors(cluster.status());
   std::optional<fsck::LossSet::Key> after;
   do {
     fsck::LossSet found(kLossesPerScan, after);
@@ -171,9 +199,12 @@ int listLost(const LostOptions& options, const LostScope& scope, const char* las
     });
     after = found.next();
   } while (after);
-  report.end();
+  bool hasLosses = report.lost() + report.old() != 0;
+  report.end(isPlan && hasLosses);
   report.sayWhatIsLost();
-  if (report.lost() + report.old() != 0) std::cerr << lastWords;
+  if (hasLosses && isPlan) std::cerr << kPlanOnly << "\n";
+  if (hasLosses && !isPlan && !report.concernsMirrors())
+    std::cerr << "restore the files that you need, then remove the rest with `dfs lost rm`\n";
   report.sayWhatRemains(finder.awaitedStores());
   return kExitOk;
 }
@@ -189,6 +220,7 @@ int removeLost(const LostOptions& options, const LostScope& scope) {
       // It ends before the remover makes its own event loop.
       ClusterClient cluster({.nameservers = scope.nameservers});
       LostFinder finder(cluster);
+      report.noteMirrors(cluster.status());
       fsck::LossSet found(kLossesPerScan, after);
       finder.scan(found);
       eachLostFile(cluster, finder, found, [&](const LostFile& file) {
@@ -209,7 +241,7 @@ int removeLost(const LostOptions& options, const LostScope& scope) {
     };
     LostRemover(scope, removed, totals).run(doomed);
   } while (after);
-  report.end();
+  report.end(false);
   std::cerr << "removed " << counted(totals.names, "name", "names") << "; purged "
             << entriesText(totals.purged) << " from the trash and versions\n";
   if (totals.kept != 0) {
@@ -244,8 +276,7 @@ void addLost(Tool& tool) {
   auto ls = addOne("ls", "List the files that are lost, or unavailable while a store is down");
   ls->footer(std::string(kPlaceForms) + "Example:\n  dfs lost ls /mnt/dfs");
   tool.setAction(ls, [&tool, options]() {
-    return listLost(*options, findLostScope(tool.where, options->directory, false),
-                    "restore the files that you need, then remove the rest with `dfs lost rm`\n");
+    return listLost(*options, findLostScope(tool.where, options->directory, false), false);
   });
 
   auto rm = addOne("rm", "Remove the files that are lost for certain, also from the trash");
@@ -256,8 +287,7 @@ void addLost(Tool& tool) {
   tool.setAction(rm, [&tool, options]() {
     auto scope = findLostScope(tool.where, options->directory, true);
     bool asks = isOnTerminal() && !options->json && !options->nulTerminated;
-    return options->yes || asks ? removeLost(*options, scope)
-                                : listLost(*options, scope, kPlanOnly);
+    return options->yes || asks ? removeLost(*options, scope) : listLost(*options, scope, true);
   });
 }
 

@@ -5,54 +5,19 @@
 #include "common/program/log.h"
 #include "common/program/process.h"
 #include "common/text/name_text.h"
+#include "tools/dfs/command_table.h"
 #include "tools/dfs/literal_words.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/deputy.h"
 
 #include <kj/debug.h>
 #include <unistd.h>
-#include <nlohmann/json.hpp>
 
 #include <filesystem>
 #include <iostream>
-#include <memory>
 
 namespace dfs {
 namespace {
-
-void addVersion(Tool& tool) {
-  auto json = std::make_shared<bool>(false);
-  auto verb = tool.app.add_subcommand("version", "Print the version");
-  verb->add_flag("--json", *json, "Print JSON");
-  tool.setAction(verb, [json]() {
-    if (*json) {
-      std::cout << nlohmann::json{{"schema", 1}, {"version", versionText()}}.dump() << "\n";
-    } else {
-      std::cout << "dfs " << versionText() << "\n";
-    }
-    return kExitOk;
-  });
-}
-
-void groupVerbs(CLI::App& app) {
-  // Shell completion finds the verbs in --help under the headings that end in "commands".
-  auto group = [&app](const char* heading, std::initializer_list<const char*> verbs) {
-    for (auto verb : verbs) app.get_subcommand(verb)->group(heading);
-  };
-  group("Setup commands", {"init", "join", "leave", "config"});
-  group("Security commands", {"invite", "machine", "security"});
-  group("Status and diagnosis commands",
-        {"status", "health", "where", "top", "stats", "why", "locks", "bench", "version"});
-  group("Administration commands", {"fsck", "lost", "set-aside", "give-up-disk", "node", "classes",
-                                    "group", "upgrade", "replicas", "scrub", "limit"});
-  group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir"});
-  group("Trash and version commands", {"trash", "log", "restore", "keep"});
-  group("Quota, policy and snapshot commands", {"du", "quota", "policy", "snapshot"});
-  group("Mount commands", {"sync", "remount", "umount"});
-  group("Backup and recovery commands", {"mirror", "settings", "dump", "load", "rescue"});
-  group("HTTP commands", {"serve", "token"});
-  group("Development commands", {"dev"});
-}
 
 std::string unknownVerb(const CLI::App& app, int argc, char** argv) {
   // A sentence about the first word that stands where a verb must, and is none; empty: there is no such word.
@@ -64,7 +29,7 @@ std::string unknownVerb(const CLI::App& app, int argc, char** argv) {
     std::vector<std::string> known;
     std::string list;
     for (auto verb : at->get_subcommands(nullptr)) {
-      if (verb->get_name() == word) next = verb;
+      if (verb->check_name(word)) next = verb;
       known.push_back(verb->get_name());
       list += (list.empty() ? "" : ", ") + verb->get_name();
     }
@@ -78,9 +43,20 @@ std::string unknownVerb(const CLI::App& app, int argc, char** argv) {
   return "";
 }
 
-int perform(const std::function<int()>& action) {
+void spellVerbsAsNamed(const CLI::App& app, int argc, char** argv) {
+  const auto* at = &app;
+  for (int i = 1; i < argc && at != nullptr && at->get_require_subcommand_min() > 0; ++i) {
+    at = verbNamed(*at, argv[i]);
+    if (at != nullptr) argv[i] = const_cast<char*>(at->get_name().c_str());
+  }
+}
+
+int perform(const Tool& tool) {
+  const auto* row = findCommand(commandName(*tool.chosen));
+  KJ_REQUIRE(row != nullptr, "this command has no row in the table of commands");
   try {
-    return action();
+    if (row->scope == PathScope::CLUSTER) sayIfWholeCluster(tool.where);
+    return tool.action();
   } catch (const std::filesystem::filesystem_error& e) {
     // Of the library's sentence a person needs the path and the reason.
     failCommand(exitCodeOf(e.code().value()), e.path1().string() + ": " + e.code().message());
@@ -99,44 +75,8 @@ int run(int argc, char** argv) {
       "timeout, 8 refused without --force.\n"
       "Run `dfs COMMAND --help` for details.");
   Tool tool{app, {}, {}};
-  addSetup(tool);
-  addSecurity(tool);
-  addStatus(tool);
-  addHealth(tool);
-  addWhere(tool);
-  addFsck(tool);
-  addLost(tool);
-  addTransfer(tool);
-  addFiles(tool);
-  addPast(tool);
-  addQuota(tool);
-  addPolicy(tool);
-  addSnapshot(tool);
-  addMirror(tool);
-  addSync(tool);
-  addStats(tool);
-  addTop(tool);
-  addLimit(tool);
-  addBench(tool);
-  addWhy(tool);
-  addLocks(tool);
-  addRemount(tool);
-  addUmount(tool);
-  addSetAside(tool);
-  addGiveUpDisk(tool);
-  addNode(tool);
-  addClasses(tool);
-  addGroup(tool);
-  addUpgrade(tool);
-  addReplicas(tool);
-  addScrub(tool);
-  addBackup(tool);
-  addServe(tool);
-  addToken(tool);
-  addConfig(tool);
-  addDev(tool);
-  addVersion(tool);
-  groupVerbs(app);
+  addAllVerbs(tool);
+  spellVerbsAsNamed(app, argc, argv);
   try {
     parseLiterally(app, argc, argv);
   } catch (const CLI::ParseError& e) {
@@ -146,7 +86,7 @@ int run(int argc, char** argv) {
     return kExitUsage;
   }
   int code = kExitFailed;
-  KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { code = perform(tool.action); })) {
+  KJ_IF_MAYBE(e, kj::runCatchingExceptions([&]() { code = perform(tool); })) {
     std::cerr << "dfs: " << sentenceOfFailure(*e) << "\n";
     return exitCodeOf(*e);
   }

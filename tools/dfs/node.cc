@@ -3,6 +3,7 @@
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
@@ -74,7 +75,7 @@ int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly, bool 
   if (answer.getErr() == Errno::BUSY) failCommand(kExitUnsafe, text + "; refused without --force");
   if (answer.getErr() != Errno::OK) failCommand(kExitFailed, text);
   std::cout << (planOnly ? "plan: " : "") << shown(text) << "\n";
-  if (planOnly && hintsAtYes) std::cout << kPlanOnly;
+  if (planOnly && hintsAtYes) sayPlanOnly();
   return kExitOk;
 }
 

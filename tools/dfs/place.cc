@@ -14,8 +14,10 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <pwd.h>
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <ctime>
 #include <iostream>
 
@@ -44,7 +46,8 @@ kj::Maybe<Place> inMount(const std::string& given, bool change) {
       useKeyDirectory(n->keys);  // with another key the same path may mean another file
       auto inside = path.substr(m->point == "/" ? 0 : m->point.size());
       if (given.ends_with("/")) inside += "/";
-      return Place{n->nameservers, inside, n->subdir + m->root, n->device, m->root, n->top, m->owner};
+      return Place{n->nameservers, inside,  n->subdir + m->root, n->device, m->root,
+                   n->top,         m->owner};
     }
     failCommand(
         kExitUsage,
@@ -90,7 +93,9 @@ std::string defaultPlace(const Where& where) {
 Time timeCalled(const std::string& word) {
   timespec now{};
   clock_gettime(CLOCK_REALTIME, &now);
-  auto time = parseTimeOrAge(word, {now.tv_sec, static_cast<uint32_t>(now.tv_nsec)});
+  Time present{now.tv_sec, static_cast<uint32_t>(now.tv_nsec)};
+  auto time = parseTimeOrAge(word, present);
+  if (!time) time = parseAgeInWords(word, present);
   if (!time) failCommand(kExitUsage, word + " is not a valid time; use " + kTimeForms);
   return *time;
 }
@@ -107,6 +112,15 @@ std::optional<uint64_t> durationCalled(const char* option, const std::string& wo
               << "m, " << *seconds << "h or " << *seconds << "d\n";
   }
   return seconds;
+}
+
+uint32_t userCalled(const std::string& word) {
+  if (const auto* account = getpwnam(word.c_str())) return account->pw_uid;
+  uint32_t uid = 0;
+  auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), uid);
+  if (error != std::errc() || *end != '\0' || uid == kUnknownUid)
+    failCommand(kExitNotFound, "this machine knows no user " + word + "; give a name or a uid");
+  return uid;
 }
 
 uint32_t intervalCalled(const std::string& word) {

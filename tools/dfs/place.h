@@ -30,12 +30,14 @@ std::string defaultPlace(const Where& where);  // "." inside a mount, else the c
 Time timeCalled(const std::string& word);      // throws (usage) unless it is one of kTimeForms
 std::optional<uint64_t> durationCalled(const char* option, const std::string& word);
 // As parseDuration(), with a warning if it has no unit.
+uint32_t userCalled(const std::string& word);      // a name or a uid; throws (not found)
 uint32_t intervalCalled(const std::string& word);  // seconds; throws (usage) without a unit
-bool isSnapshotName(const std::string& word);  // a file name that is none of these
+bool isSnapshotName(const std::string& word);      // a file name that is none of these
 std::string stateCalled(const std::string& word);
 // The name in `.snap` for a time, an age or a snapshot. Throws (usage) if it can be none of these.
 inline constexpr const char* kAtHelp =
-    "Use the state at this time (2026-01-31T12:00, or an age like 2h) or in this snapshot";
+    "Use the state at this time (2026-01-31T12:00, an age like 2h, or yesterday) or in this "
+    "snapshot";
 
 bool inOneCluster(const Place& a, const Place& b);
 // Asks both if they name it differently. REQUIRES: this thread has no loop yet. Defined in status.cc.

@@ -5,6 +5,7 @@
 #include "tools/dfs/file_verb.h"
 
 #include <algorithm>
+#include <iostream>
 #include <memory>
 
 namespace dfs {
@@ -61,6 +62,8 @@ void readLimits(const LimitWords& words, FileOptions& options) {
   if (!words.size.empty())
     options.bytesMax =
         limitCalled(words.size + (words.unit.empty() ? "" : " " + words.unit), false);
+  if (auto warning = warningIfUnitless(words.size + words.unit); !warning.empty())
+    std::cerr << "dfs: warning: " << warning << "\n";
   if (!words.inodes.empty()) options.inodesMax = limitCalled(words.inodes, true);
 }
 

@@ -1,6 +1,7 @@
 // dfs replicas: shows or changes how many copies of each block the cluster keeps.
 
 #include "common/program/command_failure.h"
+#include "common/text/name_text.h"
 #include "tools/dfs/group_status.h"
 #include "tools/dfs/verb.h"
 
@@ -35,9 +36,19 @@ uint32_t currentReplicas(ClusterClient& cluster) {
   return *count;
 }
 
-int runReplicas(Where where, ReplicasRequest asked) {
-  if (asked.count == "." || asked.count.find('/') != std::string::npos)
-    std::swap(asked.count, where.path);
+void checkScope(const Where& where, uint8_t wanted, bool lowers) {
+  if (!directoryNamed(where)) return;
+  auto policy = "`dfs policy set " + where.path + " --replicas " + std::to_string(wanted) + "`";
+  if (lowers) {
+    failCommand(kExitUsage, "this would lower the count of the whole cluster. For " + where.path +
+                                " alone use " + policy +
+                                "; for all of it, name the cluster's root");
+  }
+  std::cerr << "dfs: this sets the count of the whole cluster; " << shown(policy)
+            << " sets that of one directory\n";
+}
+
+int runReplicas(const Where& where, const ReplicasRequest& asked) {
   if (asked.count.empty()) {
     ClusterClient cluster(where, kGlanceMs);
     std::cout << currentReplicas(cluster) << "\n";
@@ -45,7 +56,8 @@ int runReplicas(Where where, ReplicasRequest asked) {
   }
   auto wanted = parseReplicaCount(asked.count);
   ClusterClient cluster(where);
-  bool planOnly = wanted < currentReplicas(cluster) && !asked.yes;
+  bool lowers = wanted < currentReplicas(cluster), planOnly = lowers && !asked.yes;
+  checkScope(where, wanted, lowers);
   auto request = cluster.admin().orderRequest();
   request.setOrder(schema::Admin::Order::SET_REPLICAS);
   request.setReplicas(wanted);
@@ -73,7 +85,12 @@ void addReplicas(Tool& tool) {
   verb->footer(
       "Directories whose policy has a replica count of its own are not affected.\n"
       "Example:\n  dfs replicas 3 /mnt/dfs\n  dfs replicas 2 /mnt/dfs --yes");
-  tool.setAction(verb, [&tool, asked]() { return runReplicas(tool.where, *asked); });
+  auto sortWords = [&tool, asked]() {
+    if (asked->count == "." || asked->count.find('/') != std::string::npos)
+      std::swap(asked->count, tool.where.path);
+  };
+  tool.setAction(
+      verb, [&tool, asked]() { return runReplicas(tool.where, *asked); }, sortWords);
 }
 
 }  // namespace dfs

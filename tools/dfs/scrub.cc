@@ -13,8 +13,7 @@ namespace {
 constexpr uint64_t kReportedMs = 1'500;
 // Until the name server has heard of it, so that `dfs scrub status` shows this round.
 
-int start(Where where, std::string store) {
-  if (store.find('/') != std::string::npos) where.path = std::exchange(store, "");
+int start(const Where& where, const std::string& store) {
   ClusterClient cluster(where);
   auto view = cluster.viewWithStripes();
   auto inUse = storesInUse(view);
@@ -50,7 +49,11 @@ void addScrub(Tool& tool) {
   auto verb = scrub->add_subcommand("start", "Start a scrub now, as fast as client load allows");
   verb->add_option("store", *store, "Only this store");
   addClusterOptions(tool, verb, true);
-  tool.setAction(verb, [&tool, store]() { return start(tool.where, *store); });
+  auto sortWords = [&tool, store]() {
+    if (store->find('/') != std::string::npos) tool.where.path = std::exchange(*store, "");
+  };
+  tool.setAction(
+      verb, [&tool, store]() { return start(tool.where, *store); }, sortWords);
 }
 
 }  // namespace dfs

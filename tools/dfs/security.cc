@@ -6,6 +6,8 @@
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
+#include "tools/admin/confirmation.h"
+#include "tools/dfs/command_table.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 #include "tools/security/machine_key.h"
@@ -65,6 +67,12 @@ int inviteMachine(const Where& where, const SecurityRequest& asked) {
   if (server && (restrictions.any() || !restrictions.path.empty())) {
     failCommand(kExitUsage, "only a client can be restricted; use `dfs invite client`");
   }
+  if (auto directory = directoryNamed(where); directory && !server && restrictions.path.empty()) {
+    failCommand(kExitUsage, "this would admit a client to the whole cluster. For " + where.path +
+                                " alone use `dfs invite client --path " + *directory +
+                                "`; for all of it, name the cluster's root");
+  }
+  if (server) sayIfWholeCluster(where);
   auto nameservers = findNameservers(where);
   SecurityCommand command(nameservers);
   auto invite = [&]() {
@@ -110,7 +118,8 @@ int revokeMachine(const Where& where, const SecurityRequest& asked) {
   SecurityCommand command(where);
   auto answer = command.security.revoke(asked.machine, !asked.yes, asked.force, asked.keepKey);
   if (asked.yes || answer.err != Errno::OK) return reportChange(answer, !asked.force, true);
-  std::cout << "plan: " << shown(answer.text) << "\n" << kPlanOnly;
+  std::cout << "plan: " << shown(answer.text) << "\n";
+  sayPlanOnly();
   return kExitOk;
 }
 
@@ -286,7 +295,7 @@ void addMachine(Tool& tool) {
   remove->add_flag("-y,--yes", asked->yes, "Proceed; without this only the plan is shown");
   attachAction(tool, remove, asked, [](const Where& where, const SecurityRequest& request) {
     removeMachine(findNameservers(where), request.machine, !request.yes);
-    if (!request.yes) std::cout << kPlanOnly;
+    if (!request.yes) sayPlanOnly();
     return kExitOk;
   });
 }

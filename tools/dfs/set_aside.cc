@@ -105,7 +105,7 @@ int dropSetAside(const Where& where, const SetAsideOptions& options) {
   printSetAside(survey, false);
   if (survey.stores.empty()) return code;
   if (!options.yes && !isOnTerminal()) {
-    std::cout << kPlanOnly;
+    sayPlanOnly();
     return code;
   }
   if (!options.yes) confirm("Drop these versions permanently?");

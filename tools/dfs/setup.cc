@@ -6,6 +6,7 @@
 #include "common/host/mounts.h"
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
+#include "tools/admin/confirmation.h"
 #include "tools/dfs/verb.h"
 #include "tools/security/machine_key.h"
 #include "tools/security/secret_input.h"
@@ -161,7 +162,7 @@ void addLeave(Tool& tool) {
       "after an interruption.\nExample:\n  dfs leave --yes");
   tool.setAction(leave, [yes, noSystemd]() {
     leaveCluster(yes->count() == 0, noSystemd->count() > 0);
-    if (yes->count() == 0) std::cout << kPlanOnly;
+    if (yes->count() == 0) sayPlanOnly();
     return kExitOk;
   });
 }

@@ -4,6 +4,7 @@
 #include "tools/admin/confirmation.h"
 #include "tools/dfs/file_verb.h"
 
+#include <unistd.h>
 #include <memory>
 
 namespace dfs {
@@ -44,8 +45,16 @@ void offerSchedule(FileVerb& verb) {
   auto off = verb.line->add_flag_callback(
       "--off", [&verb]() { verb.keep = 0; }, "End the schedule of --every, or all; snapshots stay");
   off->excludes(keep);
+  auto owner = std::make_shared<std::string>();
+  verb.option("--owner", *owner, "USER", "As root, set it in the name of the directory's owner")
+      ->needs(keep);
   verb.offerJson();
-  verb.prepare = [&verb, interval]() { readInterval(*interval, verb); };
+  verb.prepare = [&verb, interval, owner]() {
+    readInterval(*interval, verb);
+    if (owner->empty()) return;
+    if (geteuid() != 0) failCommand(kExitDenied, "only root can set a schedule for another user");
+    verb.owner = userCalled(*owner);
+  };
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "common/program/command_failure.h"
 #include "common/text/name_text.h"
 #include "common/text/time_text.h"
+#include "tools/dfs/command_table.h"
 #include "tools/dfs/place.h"
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
@@ -188,7 +189,10 @@ int exportExpiry() {
 }
 
 int perform(Where where, TokenWork work, TokenArguments a) {
-  if (work == revokeSome) sortRevokeWords(a, where);
+  if (work == revokeSome) {
+    sortRevokeWords(a, where);
+    sayIfWholeCluster(where);
+  }
   if (a.subtree.empty()) a.subtree = pathInCluster(where);
   Remote remote(findNameservers(where), {}, "dfs token");
   remote.run(kj::Promise<void>(asKeeper(remote, work, kj::mv(a))).catch_([](kj::Exception&& e) {

@@ -1,5 +1,6 @@
 // dfs upgrade: which versions run, and the last step of a rolling upgrade.
 
+#include "common/cluster/versions.h"
 #include "common/text/name_text.h"
 #include "common/text/table_text.h"
 #include "tools/dfs/group.h"
@@ -58,6 +59,16 @@ void printStoreFormats(const std::vector<status::Store>& stores) {
   if (rows.size() > 1) std::cout << "\n" << tableText(kj::mv(rows));
 }
 
+std::vector<std::string> unconvertedStores(const status::Cluster& status) {
+  std::vector<std::string> names;
+  if (!supports(status.group->format, Feature::STORE_TREE_INDEX)) return names;
+  for (const auto& store : status.stores) {
+    if (store.blocksToConvert != 0 || (store.format != 0 && store.format < kStoreFormat))
+      names.push_back(store.name);
+  }
+  return names;
+}
+
 int showUpgrade(const Where& where, bool json) {
   ClusterClient cluster(where, kGlanceMs);
   auto status = groupStatus(cluster);
@@ -80,10 +91,12 @@ int showUpgrade(const Where& where, bool json) {
     silent += d.version.empty() ? 1 : 0;
     older += !d.version.empty() && d.version != newest ? 1 : 0;
   }
+  auto unconverted = unconvertedStores(status);
   if (json) {
     nlohmann::json all{
         {"schema", 1},      {"format", format},  {"formatMax", formatMax},
         {"newest", newest}, {"daemons", listed}, {"olderMounts", mountsAsJson(mounts)}};
+    all["unconvertedStores"] = unconverted;
     std::cout << dumped(all) << "\n";
     return kExitOk;
   }
@@ -96,8 +109,12 @@ int showUpgrade(const Where& where, bool json) {
   if (formatMax > format) {
     std::cout << "`dfs upgrade finalize` raises the format to " << formatMax
               << "; older name servers cannot run after that\n";
-  } else if (older + silent == 0) {
+  } else if (older + silent + unconverted.size() == 0) {
     std::cout << "the cluster is up to date\n";
+  }
+  if (!unconverted.empty()) {
+    std::cout << "not converted yet: " << shown(kj::strArray(unconverted, ", ").cStr())
+              << ". A store needs free space for that; its log says why it stands still\n";
   }
   printStoreFormats(status.stores);
   printOlderMounts(mounts);

@@ -19,15 +19,26 @@ struct Tool {
   CLI::App& app;
   Where where;
   std::function<int()> action;  // of the verb that was chosen
+  CLI::App* chosen = nullptr;   // that verb
 
-  void setAction(CLI::App* verb, std::function<int()> run) {
-    // The command line owns `run` and what it captures, such as the values of the verb's options.
-    verb->callback([this, run = kj::mv(run)]() { action = run; });
+  void setAction(CLI::App* verb, std::function<int()> run, std::function<void()> sortWords = {}) {
+    // The command line owns these and what they capture, such as the values of the verb's options.
+    // sortWords: moves a path that stands in the place of another argument into `where`.
+    verb->callback([this, verb, run = kj::mv(run), sortWords = kj::mv(sortWords)]() {
+      if (chosen != nullptr) return;  // a verb below this one, whose callback has run first
+      action = run;
+      chosen = verb;
+      if (sortWords) sortWords();
+    });
   }
   CLI::App* addFamily(const char* name, const char* help) {  // a word that a verb must follow
     return app.add_subcommand(name, help)->require_subcommand(1);
   }
 };
+
+void addAllVerbs(Tool& tool);
+const CLI::App* verbNamed(const CLI::App& family, const std::string& word);  // null: there is none
+std::string commandName(const CLI::App& verb);  // "node drain", as in command_table.h
 
 void addSetup(Tool& tool);
 void addSecurity(Tool& tool);

@@ -128,7 +128,9 @@ class Cluster {
     auto concerns = [&](const status::Recall& recall) {
       if (recall.ino == ino) return true;
       auto& path = recall.path;
-      return std::any_of(paths.begin(), paths.end(), [&path](auto& above) { return path.starts_with(above == "/" ? above : above + "/"); });
+      return std::any_of(paths.begin(), paths.end(), [&path](auto& above) {
+        return path.starts_with(above == "/" ? above : above + "/");
+      });
     };
     for (auto& recall : recalls_) {
       if (!concerns(recall)) continue;
@@ -136,7 +138,7 @@ class Cluster {
       return recall.host + " holds an exclusive lease on " + recall.path +
              ", which is being recalled (" + recall.since + "); " +
              (waits.empty() ? "if it does not respond, its session ends after 10 seconds"
-                            : "that waits for " + chain(waits));
+                            : "that waits for " + chain(waits, recall.waitsForChain));
     }
     return "";
   }
@@ -155,11 +157,9 @@ class Cluster {
     return all;
   }
 
-  std::string chain(const std::string& waitsFor) const {
-    // "chain 12", with the stores that are meant by it.
-    auto text = waitsFor;
-    if (!text.starts_with("chain ")) return text;
-    auto found = view_.chain(ChainId(strtoull(text.c_str() + 6, nullptr, 10)));
+  std::string chain(const std::string& text, uint32_t id) const {
+    // Adds the stores of the chain that the text is about, if any.
+    auto found = view_.chain(ChainId(id));
     if (found == nullptr) return text;
     std::string stores;
     for (auto& member : found->members) {
@@ -203,7 +203,7 @@ std::string reasonOf(const status::PendingRequest& call, const status::Client& c
   }
   auto holder = cluster.holder(ino, paths);
   if (!holder.empty()) return holder;
-  return stores.empty() ? "a reply in transit" : cluster.chain(stores);
+  return stores.empty() ? "a reply in transit" : cluster.chain(stores, client.waitsForChain);
 }
 
 std::vector<std::string> inMount(const std::vector<std::string>& paths, const MountLine& mount) {
@@ -221,7 +221,7 @@ std::vector<std::string> inMount(const std::vector<std::string>& paths, const Mo
 }
 
 struct Asked {
-  std::string place;             // in a mount; empty: a process was named
+  std::string place;  // in a mount; empty: a process was named
   std::set<int32_t> threads;
   bool means(const status::PendingRequest& call, const std::vector<std::string>& paths) const {
     if (place.empty()) return threads.count(call.thread) != 0;
@@ -298,7 +298,8 @@ std::vector<BlockedCall> waitingCalls(const std::vector<MountLine>& mounts, cons
   asking.reserve(mounts.size());
   for (auto& mount : mounts) asking.push_back(std::make_unique<MountStatistics>(mount.point));
   size_t left = mounts.size();
-  for (uint64_t waited = 0; left > 0 && calls.empty(); waited += kLookMs * kj::max(left, size_t(1))) {
+  for (uint64_t waited = 0; left > 0 && calls.empty();
+       waited += kLookMs * kj::max(left, size_t(1))) {
     for (size_t i = 0; i < mounts.size(); ++i) {
       if (asking[i] == nullptr) continue;
       auto failed = kj::runCatchingExceptions([&]() {
@@ -331,7 +332,9 @@ int run(const std::string& what, bool json) {
   bool isNumber = !what.empty() && what.find_first_not_of("0123456789") == std::string::npos;
   if (isNumber) {
     asked.threads = threadsOf(what);
-    if (asked.threads.empty()) failCommand(kExitNotFound, "there is no process " + what + "; a file of that name is ./" + what);
+    if (asked.threads.empty())
+      failCommand(kExitNotFound,
+                  "there is no process " + what + "; a file of that name is ./" + what);
     mounts = dfsMounts();
   } else {
     asked.place = placeOf(what);

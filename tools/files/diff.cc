@@ -78,7 +78,8 @@ Task<void> diffSnapshots(Job& job, const FileOptions& options, Operand operand) 
     if (text.size() < kDiffOutputBytes) return kj::READY_NOW;
     return job.print(std::exchange(text, {}));
   };
-  auto err = co_await job.remote().answered<Errno>(listPathChanges(vfs, scope, print));
+  auto err =
+      co_await job.remote().answered<Errno>(listPathChanges(job.tree().host(), scope, print));
   co_await job.print(text);
   explainRefusal(
       operand, err,

@@ -34,11 +34,12 @@ struct FileOptions {
   bool exactBytes = false;                      // du
   bool byUser = false, ofHistory = false;
   uint32_t depth = 0;
-  std::string snapshot;                    // its name
-  std::string otherSnapshot;               // snapshot diff: the second one
+  std::string snapshot;       // its name
+  std::string otherSnapshot;  // snapshot diff: the second one
   bool nulTerminated = false;
-  bool dryRun = false;                     // snapshot restore
+  bool dryRun = false;                     // snapshot restore; keep: only refuses a shorter rule
   std::optional<uint32_t> everySec, keep;  // schedule; keep 0 ends it, or without everySec all
+  std::optional<uint32_t> owner;           // schedule: root sets it in this user's name
 
   std::optional<uint8_t> replicas;  // policy; 0: the cluster's count
   std::optional<StorageClass> storageClass;

@@ -3,6 +3,7 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/name_text.h"
+#include "tools/admin/confirmation.h"
 
 namespace dfs {
 namespace {
@@ -50,7 +51,11 @@ Task<void> Job::each(Step step, bool json) {
     co_await tolerate(step(operand));
     if (failures_ == before) succeeded();
   }
+  if (isPlanOnly_) records_.markPlanOnly();
   if (json) co_await print(records_.end());
+  if (!isPlanOnly_) co_return;
+  auto saying = remote_.files().run([json]() { sayPlanOnly(json); });
+  co_await kj::mv(saying);
 }
 
 Task<void> Job::tolerate(kj::Promise<void> part) {
@@ -89,6 +94,12 @@ int Job::exitCode() const {
 
 Task<Errno> Tally::watch(kj::Promise<Errno> work) {
   co_await job_.remote().answered(kj::mv(work));
+  for (auto [uid, count] : formerOwners_) {
+    job_.progress().say("warning: " + top_.given + ": " + entriesText(count) + " that " +
+                        job_.owners().user(uid) +
+                        " owned came back with another owner, because only root can give files "
+                        "away; root can return them with chown");
+  }
   co_return ofTop_;
 }
 

@@ -48,6 +48,7 @@ class Job {
   Task<void> report(bool json, const JsonObject& record, const std::string& line);  // prints either
   const char* paragraph() const { return printed_ ? "\n" : ""; }  // what begins one
 
+  void endsAsPlan() { isPlanOnly_ = true; }  // each() then says that nothing was changed
   void succeeded() { succeeded_ = true; }
   void failed(int exitCode, const std::string& sentence);
   int exitCode() const;  // partial if something went well too, else that of the first failure
@@ -59,7 +60,7 @@ class Job {
   OwnerNames owners_;
   JsonList records_;
   std::set<std::string> targets_;
-  bool succeeded_ = false, printed_ = false, outputBroken_ = false;
+  bool succeeded_ = false, printed_ = false, outputBroken_ = false, isPlanOnly_ = false;
   int firstCode_ = 0;
   uint64_t failures_ = 0;
 };
@@ -86,6 +87,7 @@ class Tally final : public TreeObserver {
   void pruned(const std::string& path) override;
   void kept(const std::string& path) override;
   void planned(uint64_t entries) override { job_.progress().expectEntries(entries); }
+  void ownerNotRestored(uint32_t uid) override { ++formerOwners_[uid]; }
   void replacesDirectory(const Successor& directory) override { settings_.add(directory); }
   kj::Promise<void> beforeFilling(const Successor& directory) override;
   void failed(const std::string& path, Errno err) override;
@@ -95,6 +97,7 @@ class Tally final : public TreeObserver {
   const char* const word_;
   SettingsRestorer settings_;
   uint64_t entries_ = 0, pruned_ = 0;
+  std::map<uint32_t, uint64_t> formerOwners_;  // how many entries each had
   Errno ofTop_ = Errno::OK;
   bool restoresPolicies_ = false;
 };

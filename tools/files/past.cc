@@ -9,6 +9,7 @@
 #include "fuse-client/vfs/snapshots.h"
 #include "tools/files/files.h"
 #include "tools/restore/restore.h"
+#include "tools/transfer/first_use.h"
 
 #include <filesystem>
 
@@ -162,6 +163,20 @@ Task<void> mentionSnapshots(Job& job, Operand operand, InodeId directory) {
       ", which the rule does not remove; see `dfs snapshot ls` and `dfs snapshot rm`");
 }
 
+Task<void> refuseIfKeepingLess(Job& job, const FileOptions& options, Operand operand,
+                               HeldInode directory, KeepRule old) {
+  auto& vfs = job.tree().vfs();
+  auto rule = wantedRule(options, old);
+  if (options.inherit) {
+    auto parent = co_await job.remote().must(
+        hold(job.tree().host(), vfs.lookup(directory->ino, "..")), operand.given);
+    rule = co_await ofPast(job, vfs.past().keeping(parent->ino), operand);
+  }
+  if (old.days == 0 || (rule.days >= old.days && rule.minAgeSec <= old.minAgeSec)) co_return;
+  failCommand(kExitUnsafe,
+              operand.given + ": this keeps less than the present rule, by which " + ruleText(old));
+}
+
 Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand, InodeId directory,
                           KeepRule old) {
   if (options.unenforce && !hasOwnEnforcedRule(old)) {
@@ -172,8 +187,12 @@ Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand,
     if (!options.days && !options.minAgeSec) co_return old;
   }
   auto rule = wantedRule(options, old);
+  std::optional<FirstUse> firstUse;
+  if (options.enforce)
+    firstUse = co_await FirstUse::begin(job.remote(), Feature::ENFORCED_RETENTION, options.yes);
   auto set = co_await job.remote().answered(
       job.tree().vfs().past().keep(directory, rule, job.tree().caller()));
+  if (firstUse) co_await firstUse->end();
   if (set.ok()) co_return kj::mv(*set);
   if (set.err() == Errno::PERM)
     failCommand(kExitDenied, operand.given + ": " + whyRuleIsDenied(options, old));
@@ -236,7 +255,8 @@ Task<void> listTrash(Job& job, const FileOptions& options, Operand operand) {
 
 Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
   auto place = options.target.value_or(operand);
-  Restoring how{.at = options.at, .all = options.all};
+  auto at = co_await job.remote().resolveState(operand.path, options.at);
+  Restoring how{.at = at, .all = options.all};
   if (options.target) {
     how.to = "/" + place.path;
     auto spot = co_await job.remote().must(job.tree().locate(how.to, LastLink::KEEP), place.given);
@@ -258,14 +278,13 @@ Task<void> restoreFile(Job& job, const FileOptions& options, Operand operand) {
         place.given +
             ": something else is in its place; move that away, or restore --to another name");
   }
-  if (err != Errno::OK) failPast(operand.given, options.at, err);
+  if (err != Errno::OK) failPast(operand.given, at, err);
   JsonObject record{{"path", place.given}, {"restored", tally.entries()}};
   if (options.json) co_return co_await job.print(job.records().next(record));
   auto text = shown(place.given) + ": " + entriesText(tally.entries()) + " restored";
   if (tally.entries() == 0 && job.exitCode() == kExitOk) {
-    text += namesSnapshot(options.at)
-                ? "; nothing has changed since the snapshot"
-                : "; no kept version differs (writing in place creates no version)";
+    text += namesSnapshot(at) ? "; nothing has changed since the snapshot"
+                              : "; no kept version differs (writing in place creates no version)";
   }
   if (options.at.empty() && !options.target && job.exitCode() == kExitOk && tally.entries() > 1) {
     auto rest = co_await restOfTrash(job, place.path);
@@ -294,7 +313,8 @@ Task<void> purgeTrash(Job& job, const FileOptions& options, Operand operand) {
       due += options.before == Time() || item.entry.until < options.before;
     record.update({{"purged", 0}, {"inTrash", due}});
     text += "up to " + entriesText(due) +
-            " in the trash, and old versions, would be removed permanently\n" + kPlanOnly;
+            " in the trash, and old versions, would be removed permanently\n";
+    job.endsAsPlan();
   }
   if (options.json) text = job.records().next(record);
   co_await job.print(text);
@@ -305,6 +325,8 @@ Task<void> keepPast(Job& job, const FileOptions& options, Operand operand) {
   if (options.enforce || options.unenforce) job.tree().followOnlyTrustedLinks();
   auto directory = co_await job.remote().must(job.tree().find(operand.path + "/"), operand.given);
   auto rule = co_await ofPast(job, job.tree().vfs().past().keeping(directory->ino), operand);
+  if (options.dryRun)
+    co_return co_await refuseIfKeepingLess(job, options, operand, directory, rule);
   if (options.setsRule()) rule = co_await changeRule(job, options, operand, directory->ino, rule);
   if (options.enforce) co_await mentionSnapshots(job, operand, directory->ino);
   if (!options.json)

@@ -11,6 +11,7 @@
 #include "fuse-client/vfs/quotas.h"
 #include "tools/files/cold_report.h"
 #include "tools/files/refusal.h"
+#include "tools/transfer/first_use.h"
 
 #include <algorithm>
 #include <cstring>
@@ -158,8 +159,11 @@ Task<void> changePolicy(Job& job, const FileOptions& options, Operand operand, b
     refuseUnmet(operand, plan,
                 cold.rule && old.directory == directory->ino && wanted == old.policy);
   co_await consentToLowering(job, options, operand, plan);
+  auto firstUse = co_await FirstUse::begin(
+      job.remote(), plan.cold ? Feature::COLD_DATA : Feature::STORAGE_CLASSES, options.yes);
   auto err = co_await job.remote().answered(job.tree().vfs().policies().set(
       directory->ino, wanted, old.policy, job.tree().caller(), cold));
+  co_await firstUse.end();
   explainColdRefusal(operand, cold.rule, err);
 
   auto unconverted = co_await unconvertedAtMost(job, directory->ino, old, plan, operand);

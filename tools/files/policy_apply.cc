@@ -322,8 +322,9 @@ Task<void> applyPolicies(Job& job, const FileOptions& options, Operand operand) 
   PlacementSurvey survey(job, operand);
   co_await survey.through(top);
   bool converts = survey.files > 0 && (options.yes || options.confirm != nullptr);
+  if (survey.files > 0 && !converts) job.endsAsPlan();
   if (!options.json) {
-    auto text = conversionPlan(operand, survey) + (converts ? "" : kPlanOnly);
+    auto text = conversionPlan(operand, survey);
     if (survey.files == 0) text = shown(operand.given) + ": nothing to convert\n";
     co_await job.print(text);
   }

@@ -5,6 +5,7 @@
 #include "common/text/size_text.h"
 #include "tools/files/files.h"
 #include "tools/files/refusal.h"
+#include "tools/transfer/first_use.h"
 
 #include <algorithm>
 
@@ -93,8 +94,10 @@ Task<void> setOwnQuota(Job& job, const FileOptions& options, Operand operand, Di
     if (!old.eachLimit.isZero()) why += "; --each removes that of its subdirectories";
     explainRefusal(operand, Errno::NO_ENT, {{Errno::NO_ENT, why.c_str()}});
   }
+  auto firstUse = co_await FirstUse::begin(job.remote(), Feature::QUOTAS);
   auto err = co_await job.remote().answered(
       job.tree().vfs().quotas().set(old.directory, limit, job.tree().caller()));
+  co_await firstUse.end();
   explainRefusal(operand, err,
                  {{Errno::PERM, kWhoChangesQuotas},
                   {Errno::NO_SPACE, "the cluster has no room for another quota"}});
@@ -107,8 +110,10 @@ Task<void> setQuotaForEach(Job& job, const FileOptions& options, Operand operand
   if (limit.isZero() && old.eachLimit.isZero())
     explainRefusal(operand, Errno::NO_ENT,
                    {{Errno::NO_ENT, "it has no quota for each subdirectory"}});
+  auto firstUse = co_await FirstUse::begin(job.remote(), Feature::DEFAULT_QUOTAS);
   auto err =
       co_await job.remote().answered(quotas.setDefault(old.directory, limit, job.tree().caller()));
+  co_await firstUse.end();
   explainRefusal(operand, err,
                  {{Errno::PERM, kWhoChangesQuotas},
                   {Errno::NO_SPACE, "the cluster has no room for another quota"},

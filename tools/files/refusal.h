@@ -28,10 +28,12 @@ Task<NearbySnapshots> snapshotsNear(Job& job, Operand operand);  // as findSnaps
 [[noreturn]] void failNoSnapshot(const Operand& operand, const std::string& name);
 
 template <typename T>
-Task<T> unlessRefused(Job& job, kj::Promise<Outcome<T>> asked, Operand operand) {
-  auto result = co_await job.remote().answered(kj::mv(asked));
-  explainRefusal(operand, result.err());
-  co_return kj::mv(*result);
+kj::Promise<T> unlessRefused(Job& job, kj::Promise<Outcome<T>> asked, Operand operand) {
+  kj::Promise<Outcome<T>> answer = job.remote().answered(kj::mv(asked));
+  return answer.then([operand = kj::mv(operand)](Outcome<T> result) {
+    explainRefusal(operand, result.err());
+    return kj::mv(*result);
+  });
 }
 
 }  // namespace dfs

@@ -3,6 +3,7 @@
 #include "common/text/name_text.h"
 #include "common/text/size_text.h"
 #include "common/text/time_text.h"
+#include "tools/admin/confirmation.h"
 
 #include <grp.h>
 #include <pwd.h>
@@ -95,7 +96,8 @@ std::string JsonList::next(const JsonObject& record) {
 }
 
 std::string JsonList::end() const {
-  return std::string(begun_ ? "\n" : kListBegin) + "]}\n";
+  auto plan = R"(,"planOnly":true,"message":)" + dumped(JsonObject(kPlanOnly));
+  return std::string(begun_ ? "\n" : kListBegin) + "]" + (isPlanOnly_ ? plan : "") + "}\n";
 }
 
 }  // namespace dfs

@@ -38,10 +38,11 @@ class JsonList {
   // {"schema":1,"entries":[...]} in pieces, a record to a line.
  public:
   std::string next(const JsonObject& record);
+  void markPlanOnly() { isPlanOnly_ = true; }  // the end then says that nothing was changed
   std::string end() const;
 
  private:
-  bool begun_ = false;
+  bool begun_ = false, isPlanOnly_ = false;
 };
 
 }  // namespace dfs

@@ -10,6 +10,7 @@
 #include "fuse-client/paths/snapshot_search.h"
 #include "tools/files/files.h"
 #include "tools/files/refusal.h"
+#include "tools/transfer/first_use.h"
 
 namespace dfs {
 namespace {
@@ -38,8 +39,11 @@ Task<SnapshotInfo> ownSnapshot(Job& job, Operand operand, std::string name) {
 
 Task<void> changeHold(Job& job, const FileOptions& options, Operand operand, bool onHold) {
   auto snapshot = co_await ownSnapshot(job, operand, options.snapshot);
+  auto firstUse =
+      co_await FirstUse::begin(job.remote(), onHold ? Feature::SNAPSHOT_HOLDS : Feature::SNAPSHOTS);
   auto err = co_await job.remote().answered(
       job.tree().vfs().snapshots().setHold(snapshot.id, onHold, job.tree().caller()));
+  co_await firstUse.end();
   if (err == Errno::NO_ENT) failNoSnapshot(operand, options.snapshot);
   explainRefusal(
       operand, err,
@@ -54,10 +58,14 @@ Task<void> changeHold(Job& job, const FileOptions& options, Operand operand, boo
       operand.given + ": snapshot " + snapshot.name + (onHold ? " held" : " released"));
 }
 
-Task<void> changeSchedule(Job& job, HeldInode directory, SnapshotSchedule schedule,
-                          Operand operand) {
+Task<void> changeSchedule(Job& job, HeldInode directory, SnapshotSchedule schedule, Operand operand,
+                          std::optional<uint32_t> owner = {}) {
+  auto caller = job.tree().caller();
+  if (owner) caller = {.uid = *owner, .gid = *owner};
+  auto firstUse = co_await FirstUse::begin(job.remote(), Feature::SNAPSHOTS);
   auto err = co_await job.remote().answered(
-      job.tree().vfs().snapshots().schedule(directory->ino, schedule, job.tree().caller()));
+      job.tree().vfs().snapshots().schedule(directory->ino, schedule, caller));
+  co_await firstUse.end();
   auto who = std::string(kWhoTakesSnapshots) + " or another user has set the schedule";
   explainRefusal(operand, err,
                  {{Errno::PERM, who.c_str()},
@@ -70,8 +78,10 @@ Task<void> changeSchedule(Job& job, HeldInode directory, SnapshotSchedule schedu
 
 Task<void> takeSnapshot(Job& job, const FileOptions& options, Operand operand) {
   auto directory = co_await job.findDirectory(operand);
+  auto firstUse = co_await FirstUse::begin(job.remote(), Feature::SNAPSHOTS);
   auto made = co_await job.remote().answered(
       job.tree().vfs().snapshots().create(directory->ino, options.snapshot, job.tree().caller()));
+  co_await firstUse.end();
   explainNoSnapshot(operand, made.err());
   auto line = "created " + operand.below(std::string("/") + kSnapName + "/" + made->name).given;
   auto record = snapshotRecord(*made, operand);
@@ -133,7 +143,7 @@ Task<void> deleteSnapshot(Job& job, const FileOptions& options, Operand operand)
       "--force";
   if (options.force)
     busy = "the snapshot is held while it is in use by an administrator; try later";
-  if (snapshot.inUse && snapshot.name.starts_with("mirror-"))
+  if (snapshot.inUse && snapshot.name.find("mirror-") != std::string::npos)
     busy = "the snapshot is in use; a mirror needs its last copy until the next update";
   if (snapshot.onHold) busy = "the snapshot is held; `dfs snapshot release` ends the hold";
   explainRefusal(operand, err,
@@ -156,8 +166,17 @@ Task<void> scheduleSnapshots(Job& job, const FileOptions& options, Operand opera
   auto directory = co_await job.findDirectory(operand, kToSearch);
   auto& snapshots = job.tree().vfs().snapshots();
   SnapshotSchedule wanted{options.everySec.value_or(0), options.keep.value_or(0)};
-  if (wanted.keep != 0) co_await changeSchedule(job, directory, wanted, operand);
-  auto schedules = co_await unlessRefused(job, snapshots.schedules(directory->ino), operand);
+  std::vector<SnapshotSchedule> schedules;
+  if (wanted.keep == 0 || options.owner)
+    schedules = co_await unlessRefused(job, snapshots.schedules(directory->ino), operand);
+  // The owner may no longer be allowed to set it, as under a quota.
+  auto isWanted = [&](auto& one) {
+    return one.uid == options.owner && one.everySec == wanted.everySec && one.keep == wanted.keep;
+  };
+  if (wanted.keep != 0 && std::ranges::none_of(schedules, isWanted)) {
+    co_await changeSchedule(job, directory, wanted, operand, options.owner);
+    schedules = co_await unlessRefused(job, snapshots.schedules(directory->ino), operand);
+  }
   bool any = false;
   for (auto one : schedules) {
     if (options.keep == 0U && options.everySec.value_or(one.everySec) == one.everySec) {
@@ -167,7 +186,7 @@ Task<void> scheduleSnapshots(Job& job, const FileOptions& options, Operand opera
     }
     any = true;
     JsonObject record{{"path", operand.given}, {"everySec", one.everySec}};
-    record.update({{"keep", one.keep}, {"paused", one.paused}});
+    record.update({{"keep", one.keep}, {"paused", one.paused}, {"uid", one.uid}});
     co_await job.report(options.json, record,
                         operand.given + ": a snapshot every " + exactDuration(one.everySec) +
                             ", keeping " + std::to_string(one.keep) +

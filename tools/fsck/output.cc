@@ -1,6 +1,7 @@
 #include "tools/fsck/output.h"
 
 #include "common/text/name_text.h"
+#include "tools/admin/confirmation.h"
 
 #include <nlohmann/json.hpp>
 #include <ostream>
@@ -33,7 +34,7 @@ void printText(std::ostream& out, const Checked& checked, const Describe& descri
       << " errors, " << checked.count(Severity::WARNING) << " warnings\n";
 }
 
-void printJson(std::ostream& out, const Checked& checked, const Describe& describe) {
+void printJson(std::ostream& out, const Checked& checked, const Describe& describe, bool planOnly) {
   auto problems = nlohmann::json::array(), notes = nlohmann::json::array();
   for (auto& [key, problem] : checked.problems) {
     if (problem.severity == Severity::NOTE) {
@@ -49,6 +50,7 @@ void printJson(std::ostream& out, const Checked& checked, const Describe& descri
                         {"warnings", checked.count(Severity::WARNING)},
                         {"problems", problems},
                         {"notes", notes}};
+  if (planOnly) all.update({{"planOnly", true}, {"message", kPlanOnly}});
   out << dumped(std::move(all)) << "\n";
 }
 

@@ -15,6 +15,7 @@ using Describe = std::function<std::string(const Problem&)>;
 
 void printText(std::ostream& out, const Checked& checked, const Describe& describe, bool verbose);
 // The most severe last. Unless verbose, blocks with the same cause share a line: there may be thousands.
-void printJson(std::ostream& out, const Checked& checked, const Describe& describe);
+void printJson(std::ostream& out, const Checked& checked, const Describe& describe,
+               bool planOnly = false);
 
 }  // namespace dfs::fsck

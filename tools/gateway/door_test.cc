@@ -105,6 +105,14 @@ TEST(GatewayStatus, TellsNoPaths) {
   EXPECT_EQ(publicStatus(told, false).find("client1"), told.npos);
 }
 
+TEST(PublicStatus, HidesWhatTheLeaderMarksWhateverItLooksLike) {
+  auto told = publicStatus(R"({"health": {"issues": [{"what": "cannot write 'secret': disk full",
+      "confidential": ["'secret'"]}]}})",
+                           true);
+  EXPECT_EQ(told.find("secret"), told.npos) << told;
+  EXPECT_NE(told.find("cannot write ...: disk full"), told.npos) << told;
+}
+
 TEST(PublicStatus, HasNoAddressInItsAdvice) {
   auto told = publicStatus(R"({"health": {"issues": [{"since": "2026-01-31T12:00:00Z",
       "advice": "run `dfs join 10.0.0.7:7400 --with-nameserver`", "what": "[fd00::7]:7400: refused"}]}})",

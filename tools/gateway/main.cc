@@ -13,6 +13,7 @@
 #include "common/program/finder.h"
 #include "common/program/log.h"
 #include "common/program/process.h"
+#include "common/text/name_text.h"
 #include "common/text/time_text.h"
 #include "tools/gateway/gateway.h"
 #include "tools/gateway/http/refusal.h"
@@ -148,6 +149,10 @@ GatewayOptions optionsOf(Flags f) {
   options.accessLog = f.accessLog;
   options.mediaTypes = contentsOf("/etc/mime.types");
   if (!f.where.path.empty()) f.where.nameservers.clear();  // those of the configuration
+  if (directoryNamed(f.where)) {
+    std::cerr << "dfs-http: this serves the whole cluster, not only " << shown(f.where.path)
+              << ": each token reaches the directory that it was created for\n";
+  }
   options.nameservers = findNameservers(f.where);
   options.host = hostName();
   return options;

@@ -4,6 +4,7 @@
 #include "common/posix/touched.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "common/text/size_text.h"
 #include "fuse-client/paths/directory_reader.h"
 #include "tools/mirror/retention.h"
 #include "tools/mirror/step_applier.h"
@@ -86,6 +87,13 @@ Task<std::optional<SnapshotInfo>> MirrorCopy::lastCopy() {
   co_return found == all.end() ? std::nullopt : std::optional(*found);
 }
 
+Task<MirrorGaps> MirrorCopy::gapsInLastCopy() {
+  auto last = co_await lastCopy();
+  if (!last) co_return MirrorGaps();
+  auto top = co_await directory_.enter(*last);
+  co_return co_await findGaps(directory_, top, isPartialName(last->name));
+}
+
 Task<MirrorCopy::Offer> MirrorCopy::offer() {
   auto all = co_await directory_.snapshots();
   auto isLast = [this](auto& one) { return one.id == record_.snapshot; };
@@ -124,9 +132,11 @@ Task<void> MirrorCopy::applyRetention() {
   }
   if (!hasCopy) co_return;  // those of an earlier mirror go only for a new one
   auto reachSec = isScheduled_ ? int64_t(record_.everySec) * (record_.keep - 1) : 0;
+  auto complete = std::ranges::find_if_not(copies, isPartialName, &SnapshotInfo::name);
+  auto newestComplete = complete == copies.end() ? 0 : complete->id;
   auto surplus = surplusCopies(kj::mv(copies), record_.keep, reachSec);
   for (auto& one : surplus) {
-    if (!one.onHold) co_await directory_.remove(one);
+    if (!one.onHold && one.id != newestComplete) co_await directory_.remove(one);
   }
 }
 
@@ -172,7 +182,7 @@ Task<void> MirrorCopy::saveCheckpoint(MirrorUpdate update) {
   toWire(update.dataTime, saved.initDataTime());
   toWire(update.position, saved.initPosition());
   saved.setGeneration(directory_.vfs().past().generation());
-  saved.setLayout(kParkingLayout);
+  saved.setLayout(update.isResumable ? kParkingLayout : kNotResumable);
   auto words = capnp::canonicalize(saved.asReader());
   record_.checkpoint = textOf(words.asBytes());
   return save();
@@ -182,13 +192,18 @@ Task<void> MirrorCopy::beginUpdate() {
   if (!std::exchange(record_.updating, true)) co_await save();
 }
 
-Task<void> MirrorCopy::commit(MirrorUpdate update) {
+Task<void> MirrorCopy::commit(MirrorUpdate update, const MirrorGaps& gaps) {
   // If this dies before the record is saved, the next round repeats the update, or finds the
   // snapshot through the checkpoint.
   if (record_.updating && record_.checkpoint.empty()) co_await saveCheckpoint(update);
-  auto copy = co_await directory_.take(copyName(update.dataTime), update.identity);
+  bool isPartial = std::ranges::any_of(gaps, isMarked, &MirrorGap::kind);
+  auto copy = co_await directory_.take(copyName(update.dataTime, isPartial), update.identity);
   record_.dataTime = update.dataTime;
   record_.error.clear();
+  if (!gaps.empty()) {
+    record_.error = "the last copy lacks the source's data of " +
+                    counted(gaps.size(), "file", "files") + "; `dfs mirror sync` lists them";
+  }
   co_await completeAs(copy);
 }
 
@@ -223,7 +238,9 @@ Task<bool> MirrorCopy::rollBack() {
   // The next update finds inodes through the last copy, so that must have the new ones.
   std::vector alone{*last};
   if ((hasNewInodes || isOfFormerSource) && directory_.isSound(alone, last->identity)) {
-    std::string name = isSharedName(last->name) ? copyName(record_.dataTime) : kProbeName;
+    std::string name = isSharedName(last->name)
+                           ? copyName(record_.dataTime, isPartialName(last->name))
+                           : kProbeName;
     last = co_await directory_.take(name, last->identity);
   }
   co_await completeAs(*last);
@@ -355,19 +372,42 @@ Task<void> MirrorCopy::releaseFormerBase(uint64_t common) {
 
 // --- the end of a mirror ---
 
+Task<void> MirrorCopy::removeMarks() {
+  auto last = co_await lastCopy();
+  auto gaps = co_await findGaps(directory_, directory_.inode(), last && isPartialName(last->name));
+  auto& vfs = directory_.vfs();
+  for (auto& gap : gaps) {
+    gapsLeft_.push_back(gap);
+    if (!isMarked(gap.kind)) continue;
+    co_await beginUpdate();  // if this is interrupted, a rollback brings the marks back
+    auto removing = gap.kind == GapKind::MISSING
+                        ? vfs.unlink(gap.spot.directory->ino, gap.spot.name, Caller())
+                        : vfs.removexattr((*gap.spot.inode)->ino, kGapMarkName, Caller());
+    auto err = co_await kj::mv(removing);
+    if (err != Errno::NO_DATA) check(err);  // under another of its names
+  }
+  if (gaps.empty()) co_return;
+  auto err = co_await vfs.fsync(vfs.root(), false);
+  check(err);
+}
+
 Task<bool> MirrorCopy::salvage() {
   bool isComplete = co_await rollBack();
   co_await applyRetention();
-  if (isComplete) co_return true;
+  if (isComplete) {
+    co_await removeMarks();
+    co_return true;
+  }
   // What is left of them would be read as their contents.
   auto visit = [this](const Spot& spot, const std::string& path) -> kj::Promise<Errno> {
     if (!lostFiles_.contains((*spot.inode)->ino)) return Errno::OK;
-    leftOut_.push_back(path);
+    gapsLeft_.push_back({spot, path, GapKind::LOST});
     return directory_.vfs().unlink(spot.directory->ino, spot.name, Caller());
   };
   auto err = co_await visitAllBelow(directory_.tree(), directory_.inode(), visit);
   if (err == Errno::OK) err = co_await directory_.vfs().fsync(directory_.vfs().root(), false);
   check(err);
+  co_await removeMarks();
   co_return false;
 }
 
@@ -376,7 +416,7 @@ Task<std::optional<SnapshotInfo>> MirrorCopy::promote() {
   auto all = co_await directory_.snapshots();
   auto last = std::ranges::find(all, record_.snapshot, &SnapshotInfo::id);
   std::optional<SnapshotInfo> wayBack;
-  if (isComplete && last != all.end() && isCopyName(last->name) &&
+  if (isComplete && last != all.end() && isCopyName(last->name) && !isPartialName(last->name) &&
       directory_.isSound(all, last->identity)) {
     auto name = baseSnapshotName(record_.id, now(), settingsOf(record_));
     wayBack = co_await directory_.takeHeld(name, last->identity);

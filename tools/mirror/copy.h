@@ -8,6 +8,7 @@
 // is sound (directory.h), they have the very same inodes.
 
 #include "tools/mirror/directory.h"
+#include "tools/mirror/gaps.h"
 #include "tools/mirror/messages.h"
 
 #include <set>
@@ -18,6 +19,7 @@ struct MirrorUpdate {
   uint64_t base = 0, identity = 0;  // of the source's snapshots that it leads from and to
   Time dataTime;
   StepPosition position;
+  bool isResumable = true;  // otherwise its checkpoint only names it, for the rollback
 };
 
 class MirrorObserver {
@@ -38,7 +40,7 @@ class MirrorCopy {
   KJ_DISALLOW_COPY(MirrorCopy);
 
   Task<Offsite::Evicted> add(MirrorInfo settings);  // seals the directory
-  Task<bool> claim(bool force);         // false: another receiver is at work
+  Task<bool> claim(bool force);                     // false: another receiver is at work
   MirrorDirectory& directory() { return directory_; }
   MirrorInfo& record() { return record_; }
   Task<void> save();
@@ -52,6 +54,7 @@ class MirrorCopy {
   // A source can provoke retries, so the copies of this run age out no others before their time.
   std::optional<MirrorUpdate> interruptedUpdate();  // that can be continued
   Task<std::optional<SnapshotInfo>> lastCopy();
+  Task<MirrorGaps> gapsInLastCopy();
 
   struct Offer {
     std::vector<uint64_t> snapshots;  // the identities that a source may have too, best first
@@ -70,20 +73,23 @@ class MirrorCopy {
 
   Task<void> beginUpdate();
   Task<void> saveCheckpoint(MirrorUpdate update);
-  Task<void> commit(MirrorUpdate update);
+  Task<void> commit(MirrorUpdate update, const MirrorGaps& gaps);  // which outlive the promise
   Task<bool> rollBack();
   // To the last copy, or an empty tree; nothing unless it is updating. False: that copy has lost
   // data, and the mirror is still updating. An update without a base ends that, as do these two:
 
   Task<std::optional<SnapshotInfo>> promote();  // returns the held snapshot for the way back
   Task<void> dissolve();                        // the same without that snapshot
-  const std::vector<std::string>& leftOut() const { return leftOut_; }  // by them, as lost: "/a/b"
-  Task<void> unseal();                                                  // as it is
+  const MirrorGaps& gapsLeft() const {
+    return gapsLeft_;
+  }                     // by them; the MISSING files are gone, as are those that a rollback lacks
+  Task<void> unseal();  // as it is
 
  private:
   Task<void> load();
   std::optional<std::pair<MirrorUpdate, bool>> checkpoint();  // and whether it can be resumed
   Task<void> dropCheckpoint();
+  Task<void> removeMarks();
   Task<void> completeAs(SnapshotInfo copy);
   Task<bool> revertTo(SnapshotInfo copy);  // true: some inodes are new
   Task<bool> salvage();                    // rolls back what it can; false: it has left files out
@@ -97,7 +103,7 @@ class MirrorCopy {
   uint64_t loadedMs_ = 0;
   bool isScheduled_ = false;
   std::set<InodeId> lostFiles_;  // of the last rollback
-  std::vector<std::string> leftOut_;
+  MirrorGaps gapsLeft_;
 };
 
 }  // namespace dfs

@@ -13,6 +13,8 @@ namespace dfs {
 namespace {
 
 constexpr std::string_view kCopyPrefix = "mirror-", kDivergedPrefix = "diverged-";
+// In front, so that older releases do not take such a copy for a base.
+constexpr std::string_view kPartialPrefix = "partial-";
 constexpr uint64_t kMirrorMemoryBytes = 64U << 20;
 
 std::string compactTime(Time time) {
@@ -76,8 +78,8 @@ void applySettings(const MirrorSettings& settings, MirrorInfo& record) {
   record.bytesPerSec = settings.bytesPerSec;
 }
 
-std::string copyName(Time dataTime) {
-  return std::string(kCopyPrefix) + compactTime(dataTime);
+std::string copyName(Time dataTime, bool isPartial) {
+  return std::string(isPartial ? kPartialPrefix : "").append(kCopyPrefix) + compactTime(dataTime);
 }
 
 std::string baseSnapshotName(uint64_t mirror, Time now, std::optional<MirrorSettings> former) {
@@ -109,12 +111,16 @@ bool isDivergedName(const std::string& name) {
 
 bool isCopyName(const std::string& name) {
   // Exactly as copyName() makes it, so that an administrator's own snapshots do not age out.
-  auto pattern = copyName(Time());
+  auto pattern = copyName(Time(), name.starts_with(kPartialPrefix));
   if (name.size() < pattern.size()) return false;
   auto matches = [](unsigned char wanted, unsigned char c) {
     return isdigit(wanted) != 0 ? isdigit(c) != 0 : wanted == c;
   };
   return std::equal(pattern.begin(), pattern.end(), name.begin(), matches);
+}
+
+bool isPartialName(const std::string& name) {
+  return name.starts_with(kPartialPrefix) && isCopyName(name);
 }
 
 bool isSharedName(const std::string& name) {
@@ -184,9 +190,24 @@ Task<bool> MirrorDirectory::differ(SnapshotInfo from, SnapshotInfo to, PathChang
     differs = true;
     return tell(kj::mv(change));
   };
-  auto err = co_await listPathChanges(vfs(), scope(from.id, to.id), note);
+  auto err = co_await listPathChanges(root_.host(), scope(from.id, to.id), note);
   if (err != Errno::OK) failInMirror(label_, err);
   co_return differs;
+}
+
+Task<Errno> MirrorDirectory::keepingMtime(HeldInode directory,
+                                          kj::Function<kj::Promise<Errno>()> change) {
+  auto before = co_await vfs().getattr(directory->ino);
+  if (!before.ok()) co_return before.err();
+  auto err = co_await change();
+  if (err != Errno::OK) co_return err;
+  auto after = co_await vfs().getattr(directory->ino);
+  if (!after.ok() || after->mtime == before->mtime) co_return after.err();
+  SetAttr mtime;
+  mtime.mtime = true;
+  mtime.to = *before;
+  auto restored = co_await vfs().setattr(directory->ino, mtime, nullptr, Caller());
+  co_return restored.err();
 }
 
 Task<HeldInode> MirrorDirectory::enter(SnapshotInfo snapshot) {

@@ -23,12 +23,13 @@ struct MirrorSettings {
 MirrorSettings settingsOf(const MirrorInfo& record);
 void applySettings(const MirrorSettings& settings, MirrorInfo& record);
 
-std::string copyName(Time dataTime);  // on the target; they age out
+std::string copyName(Time dataTime, bool isPartial = false);  // on the target; they age out
 std::string baseSnapshotName(uint64_t mirror, Time now, std::optional<MirrorSettings> former);
 // On the source; they are held. former: those that the source had as a mirror, for its demotion.
 std::string divergedName(Time now);                      // held until a person removes it
 inline constexpr const char* kProbeName = "mirror-tmp";  // the live tree, for a comparison
 bool isCopyName(const std::string& name);
+bool isPartialName(const std::string& name);  // of a copy that has marked files (gaps.h)
 bool isSharedName(const std::string& name);  // of a copy or a base: another cluster may have it too
 bool isDivergedName(const std::string& name);
 std::optional<MirrorSettings> formerSettings(const std::vector<SnapshotInfo>& snapshots);
@@ -61,6 +62,8 @@ class MirrorDirectory {
   // False: it predates a restore of the metadata, so it and the tree may have lost data (F13).
   Task<bool> differ(SnapshotInfo from, SnapshotInfo to, PathChangeVisitor tell);
   Task<HeldInode> enter(SnapshotInfo snapshot);
+  Task<Errno> keepingMtime(HeldInode directory, kj::Function<kj::Promise<Errno>()> change);
+  // For a change of its entries that the source has not made.
   Task<void> remove(SnapshotInfo snapshot);  // unless it is held or in use
   Task<void> removeBases(std::vector<SnapshotInfo> among, uint64_t mirror,
                          std::vector<uint64_t> except = {});

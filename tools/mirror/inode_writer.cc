@@ -3,8 +3,10 @@
 #include "common/posix/xattr.h"
 #include "fuse-client/paths/likeness.h"
 #include "fuse-client/vfs/wire_forms.h"
+#include "tools/mirror/gaps.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 
 namespace dfs {
 
@@ -53,13 +55,17 @@ Task<Errno> InodeWriter::copyFrom(HeldInode inSnapshot, uint64_t offset, uint64_
   co_return Errno::OK;
 }
 
+Task<Errno> InodeWriter::replaceContents(std::optional<HeldInode> inSnapshot) {
+  auto err = co_await open();
+  if (err == Errno::OK) err = co_await setSize(0);
+  if (err == Errno::OK && inSnapshot) err = co_await copyFrom(*inSnapshot, 0, (*inSnapshot)->size);
+  co_return err;
+}
+
 Task<Errno> InodeWriter::cloneFrom(HeldInode inSnapshot) {
   auto self = kj::addRef(*this);
   auto turn = co_await order_.alone();
-  auto err = co_await open();
-  if (err == Errno::OK) err = co_await setSize(0);
-  if (err == Errno::OK) err = co_await copyFrom(inSnapshot, 0, inSnapshot->size);
-  co_return err;
+  co_return co_await replaceContents(inSnapshot);
 }
 
 Task<Errno> InodeWriter::reuse(HeldInode inSnapshot, uint64_t offset, uint64_t bytes) {
@@ -135,9 +141,46 @@ Task<Errno> InodeWriter::permit(MirroredAttributes wanted) {
 }
 
 Task<Errno> InodeWriter::finish(MirroredAttributes wanted) {
-  // A new size or owner clears set-id bits and capabilities, and an ACL changes the mode.
   auto self = kj::addRef(*this);
   auto turn = co_await order_.alone();
+  co_return co_await setAll(kj::mv(wanted));
+}
+
+Task<Errno> InodeWriter::markAsGap(std::optional<HeldInode> previous) {
+  auto self = kj::addRef(*this);
+  auto turn = co_await order_.alone();
+  Outcome<XattrMap> xattrs = XattrMap();
+  if (previous) xattrs = co_await readXattrs(directory_.vfs(), **previous);
+  if (!xattrs.ok()) co_return xattrs.err();
+  (*xattrs)[kGapMarkName] = markValue(previous ? GapKind::OUTDATED : GapKind::MISSING);
+  MirroredAttributes kept{previous ? **previous : Attr(), kj::mv(*xattrs)};
+  auto err = co_await makePrivate(directory_.tree(), *inode_);
+  if (err == Errno::OK) err = co_await replaceContents(previous);
+  if (err == Errno::OK) err = co_await setAll(kj::mv(kept));
+  co_return err;
+}
+
+Task<Errno> InodeWriter::restrictTo(MirroredAttributes wanted) {
+  auto self = kj::addRef(*this);
+  auto turn = co_await order_.alone();
+  if (!inode_.isFile()) co_return Errno::OK;
+  auto attr = co_await directory_.vfs().getattr(inode_->ino);
+  if (!attr.ok()) co_return attr.err();
+  auto xattrs = co_await readXattrs(directory_.vfs(), *attr);
+  if (!xattrs.ok()) co_return xattrs.err();
+  auto rightsOf = [](const Attr& of) { return std::tuple(of.uid, of.gid, of.mode); };
+  if (rightsOf(*attr) == rightsOf(wanted.attr) &&
+      onlyAccessAcl(*xattrs) == onlyAccessAcl(wanted.xattrs))
+    co_return Errno::OK;
+  MirroredAttributes closed{*attr, kj::mv(*xattrs)};
+  closed.xattrs.erase(std::string(kAccessAclName));
+  closed.attr.mode &= S_IRWXU;
+  if (attr->uid != wanted.attr.uid) closed.attr.uid = 0;
+  co_return co_await setAll(kj::mv(closed));
+}
+
+Task<Errno> InodeWriter::setAll(MirroredAttributes wanted) {
+  // A new size or owner clears set-id bits and capabilities, and an ACL changes the mode.
   SetAttr rest;
   rest.to = wanted.attr;
   rest.atime = rest.mtime = true;

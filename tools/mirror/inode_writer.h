@@ -27,10 +27,17 @@ class InodeWriter final : public kj::Refcounted {
 
   Task<Errno> permit(MirroredAttributes wanted);  // only its owner, group, access bits and ACL
   Task<Errno> finish(MirroredAttributes wanted);
+  Task<Errno> markAsGap(std::optional<HeldInode> previous);
+  // It gets the contents and attributes of that file in a snapshot, or none, and the mark (gaps.h).
+  Task<Errno> restrictTo(MirroredAttributes wanted);
+  // For a marked file. If the source's has other permissions by now, only its owner keeps access;
+  // under another owner, only root.
   Task<Errno> setXattrs(XattrMap wanted);  // it does not wait for earlier calls
 
  private:
   Task<Errno> open();
+  Task<Errno> replaceContents(std::optional<HeldInode> inSnapshot);
+  Task<Errno> setAll(MirroredAttributes wanted);
   Task<Errno> setSize(uint64_t size);
   Task<Errno> copyFrom(HeldInode inSnapshot, uint64_t offset, uint64_t end);
   Task<Errno> setOwner(Attr wanted);

@@ -100,6 +100,7 @@ void checkStep(schema::MirrorStep::Reader step) {
     case schema::MirrorStep::REMOVE:
       return checkEntryName(step.getRemove());
     case schema::MirrorStep::OPEN:
+    case schema::MirrorStep::SKIP:
       return;
     case schema::MirrorStep::ATTACH:
       return checkEntryName(step.getAttach());
@@ -128,7 +129,11 @@ void checkMessage(schema::MirrorMessage::Reader message) {
   // This follows every pointer, so no getter fails later on its target. Shared targets count each time.
   expectField(message.totalSize().wordCount <= kFrameBytesMax / sizeof(capnp::word),
               "a message is too long");
-  expectField(message.which() <= schema::MirrorMessage::ANSWER, "a message is unknown");
+  expectField(message.which() <= schema::MirrorMessage::FETCH, "a message is unknown");
+  if (message.isFetch()) {
+    expectField(message.getFetch().size() <= kFetchedFilesMax, "a request is too long");
+    for (auto path : message.getFetch()) checkLocatePath(textOf(path));
+  }
   if (message.isQuestion()) checkQuestion(message.getQuestion());
   if (message.isAnswer())
     expectField(message.getAnswer().getSame().size() <= kUnitsPerBlock, "an answer is too long");

@@ -18,6 +18,7 @@ namespace dfs {
 inline constexpr std::string_view kMirrorGreeting =
     "DFS mirror 1\n";  // with the protocol's version
 inline constexpr size_t kLocatePathBytesMax = 4096;
+inline constexpr size_t kFetchedFilesMax = 128;  // in one message
 
 struct StepPosition {
   uint64_t changes = 0, block = 0, digest = 0;  // as in MirrorPosition

@@ -59,19 +59,22 @@ Task<Outcome<HeldInode>> Parking::behind(std::vector<HeldInode> ancestors) {
   co_return doors_[ancestors.size()].directory;
 }
 
-Task<Outcome<bool>> Parking::remove() {
+Task<Errno> Parking::remove() {
+  return directory_.keepingMtime(directory_.inode(),
+                                 [this]() -> kj::Promise<Errno> { return removeDirectories(); });
+}
+
+Task<Errno> Parking::removeDirectories() {
   auto& top = directory_.inode();
-  bool existed = false;
   for (auto* name : {&linksName_, &movedName_}) {
     auto place = co_await hold(directory_.tree().host(), directory_.vfs().lookup(top->ino, *name));
     if (place.err() == Errno::NO_ENT) continue;
     if (!place.ok()) co_return place.err();
-    existed = true;
     Spot spot{top, *name, *place};
     auto err = co_await purgeTree(directory_.tree(), spot);
     if (err != Errno::OK) co_return err;
   }
-  co_return existed;
+  co_return Errno::OK;
 }
 
 }  // namespace dfs

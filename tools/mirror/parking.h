@@ -9,7 +9,8 @@
 
 namespace dfs {
 
-inline constexpr uint8_t kParkingLayout = 1;  // grows when the names of parked inodes change
+inline constexpr uint8_t kParkingLayout = 1;   // grows when the names of parked inodes change
+inline constexpr uint8_t kNotResumable = 255;  // in place of a layout
 
 class Parking {
  public:
@@ -19,7 +20,7 @@ class Parking {
   Task<Outcome<HeldInode>> forLinks();  // root's alone; has a name of each new inode with several
   Task<Outcome<HeldInode>> behind(std::vector<HeldInode> ancestors);
   // The place for an entry below these directories of the base, which are given from the top down.
-  Task<Outcome<bool>> remove();  // with all that is still there. False: there was nothing
+  Task<Errno> remove();  // with all that is still there; the top keeps its mtime
 
  private:
   struct Door {
@@ -28,6 +29,7 @@ class Parking {
   };
 
   Task<Outcome<HeldInode>> make(HeldInode parent, std::string name);
+  Task<Errno> removeDirectories();
   Task<Errno> addDoor(std::optional<HeldInode> original);
 
   MirrorDirectory& directory_;

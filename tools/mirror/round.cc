@@ -5,6 +5,7 @@
 #include "common/program/config.h"
 #include "fuse-client/vfs/wire_forms.h"
 #include "tools/mirror/comparison.h"
+#include "tools/mirror/gap_filler.h"
 
 namespace dfs {
 
@@ -136,8 +137,17 @@ Task<bool> MirrorRound::checkDivergence(Welcome welcome) {
                   "the source");
 }
 
+Task<bool> MirrorRound::needsFullUpdate(Welcome welcome) {
+  // An older sender can fill gaps only in that way.
+  if (welcome.getFetches() || welcome.getBase() == 0 || options_.newSource) co_return false;
+  auto gaps = co_await copy_.gapsInLastCopy();
+  co_return std::ranges::any_of(gaps, [](auto& gap) { return gap.kind != GapKind::UNAVAILABLE; });
+}
+
 Task<RoundResult> MirrorRound::update(Welcome welcome, std::optional<MirrorUpdate> interrupted) {
   auto base = welcome.getBase(), common = commonOf(welcome);
+  bool isBlocked = co_await needsFullUpdate(welcome);
+  if (isBlocked) co_return RoundResult::BLOCKED;
   bool diverged = false;
   if (!interrupted) diverged = co_await checkDivergence(welcome);
   auto begun = co_await start(base, interrupted);
@@ -147,9 +157,10 @@ Task<RoundResult> MirrorRound::update(Welcome welcome, std::optional<MirrorUpdat
     bool isReady = co_await copy_.follow(common, base != 0);
     if (!isReady) co_return RoundResult::BLOCKED;
   }
-  co_await receiveSteps(begun);
+  begun = co_await receiveSteps(begun);
+  begun = co_await fillGaps(begun, welcome.getFetches());
   applier_.reset();
-  co_await copy_.commit(begun);
+  co_await copy_.commit(begun, gaps_);
   if (base != common) co_await copy_.releaseFormerBase(common);
   co_await confirm();
   co_return RoundResult::UPDATED;
@@ -183,6 +194,7 @@ Task<MirrorUpdate> MirrorRound::start(uint64_t base, std::optional<MirrorUpdate>
   if (interrupted) toWire(interrupted->position, request.initResume());
   request.setCompares(base == 0 && stateOf(copy_.record()) != MirrorState::EMPTY);
   request.setNeedsDemoted(transition_.action == MirrorAction::UPDATE_AND_UNSEAL);
+  request.setSkipsLost(true);
   hasAskedToStart_ = true;
   co_await channel_.send(message.root());
   auto answer = co_await channel_.expect(schema::MirrorMessage::BEGIN);
@@ -201,13 +213,14 @@ Task<MirrorUpdate> MirrorRound::start(uint64_t base, std::optional<MirrorUpdate>
   co_return MirrorUpdate{base, identity, timeOfNanos(takenMs * 1'000'000), {}};
 }
 
-Task<void> MirrorRound::receiveSteps(MirrorUpdate update) {
+Task<MirrorUpdate> MirrorRound::receiveSteps(MirrorUpdate update) {
   auto& directory = copy_.directory();
   auto last = co_await copy_.lastCopy();
   std::optional<HeldInode> top;
   if (last) top = co_await directory.enter(*last);
   applier_.emplace(directory, update.base != 0 ? top : std::nullopt, update.identity);
   if (update.base == 0 && top) applier_->replace(*top);
+  if (top) applier_->keepPreviousFrom(*top);
   if (hasResumed_) applier_->resume();
   MirrorAnswerer answerer(directory, top, update.identity);
   if (update.base == 0 && !hasResumed_) {
@@ -235,6 +248,28 @@ Task<void> MirrorRound::receiveSteps(MirrorUpdate update) {
     }
   }
   if (copy_.record().updating) co_await applier_->finish();
+  co_return update;
+}
+
+Task<MirrorUpdate> MirrorRound::fillGaps(MirrorUpdate update, bool canFetch) {
+  auto& directory = copy_.directory();
+  auto last = co_await copy_.lastCopy();
+  bool mayHaveMarks =
+      hasResumed_ || applier_->hasMarkedFiles() || (last && isPartialName(last->name));
+  auto gaps = co_await findGaps(directory, directory.inode(), mayHaveMarks);
+  GapFiller filler(directory, channel_, observer_, update.identity);
+  std::erase_if(gaps, [&filler](auto& gap) {
+    return gap.kind == GapKind::UNAVAILABLE || filler.isParked(gap);
+  });
+  // An interrupted run may have left its parking directory.
+  if (gaps.empty() && !hasResumed_) co_return update;
+  co_await copy_.beginUpdate();
+  co_await copy_.saveCheckpoint(update);
+  if (canFetch) co_await filler.fetch(gaps);
+  update.isResumable = gaps.empty();  // the steps would no longer fit the tree
+  if (!update.isResumable) co_await copy_.saveCheckpoint(update);
+  gaps_ = co_await filler.install(kj::mv(gaps));
+  co_return update;
 }
 
 }  // namespace dfs

@@ -29,7 +29,7 @@ struct RoundOptions {
 enum class RoundResult {
   UPDATED,
   SKIPPED,  // transition() has no update in it
-  BLOCKED,  // its base has lost data; the next round does without one
+  BLOCKED,  // its base has lost data that cannot be fetched; the next round does without one
 };
 
 class MirrorRound {
@@ -45,6 +45,7 @@ class MirrorRound {
   Task<RoundResult> run();
   MirrorTransition transition() const { return transition_; }  // ASK_SOURCE until it has answered
   bool hasAskedToStart() const { return hasAskedToStart_; }    // the source may hold a snapshot
+  const MirrorGaps& gaps() const { return gaps_; }             // that the update has left
   bool hasResumed() const { return hasResumed_; }  // then the copy is as old as that update
 
  private:
@@ -56,7 +57,9 @@ class MirrorRound {
   Task<bool> checkDivergence(Welcome welcome);  // true: it has diverged, and may follow
   Task<MirrorUpdate> start(uint64_t base, std::optional<MirrorUpdate> interrupted);
   Task<void> accept();
-  Task<void> receiveSteps(MirrorUpdate update);
+  Task<bool> needsFullUpdate(Welcome welcome);
+  Task<MirrorUpdate> receiveSteps(MirrorUpdate update);  // returns it as of its last checkpoint
+  Task<MirrorUpdate> fillGaps(MirrorUpdate update, bool canFetch);  // likewise
   Task<void> confirm();
   Task<void> cleanUp(kj::Exception failure);
 
@@ -66,6 +69,7 @@ class MirrorRound {
   MirrorObserver& observer_;
   MirrorTransition transition_;
   std::optional<StepApplier> applier_;
+  MirrorGaps gaps_;
   bool hasAskedToStart_ = false, hasResumed_ = false;
 };
 

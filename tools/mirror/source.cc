@@ -56,6 +56,7 @@ class MirrorSource {
     answer.setCommon(common_ ? common_->identity : 0);
     answer.setContents(hasNoCopy() ? Contents::NONE : Contents::SOME);
     answer.setSameAs(sameAs);
+    answer.setFetches(true);
     answer.setHasPending(pending_.has_value());
     answer.setIsMirror(own_.has_value());
     answer.setIsDemoted(stateOf(own_) == MirrorState::DEMOTED);
@@ -63,8 +64,11 @@ class MirrorSource {
   }
 
   void chooseBase(schema::MirrorMessage::Hello::Reader hello) {
+    // A partial copy differs from the snapshot whose identity it has.
+    auto complete = existing_;
+    std::erase_if(complete, [](auto& one) { return isPartialName(one.name); });
     for (auto identity : hello.hasSnapshots() ? hello.getSnapshots() : hello.getBases()) {
-      if (!common_) common_ = withIdentity(existing_, identity);
+      if (!common_) common_ = withIdentity(complete, identity);
     }
     if (!common_ || (hello.hasSnapshots() && !directory_.isSound(existing_, common_->identity)))
       return;
@@ -124,18 +128,16 @@ class MirrorSource {
 
   Task<void> update(schema::MirrorMessage::Start::Reader start) {
     auto target = co_await begin(start.hasResume());
-    auto send = [this](schema::MirrorMessage::Reader message) -> kj::Promise<void> {
-      return channel_.send(message);
-    };
     MirrorAsker asker(channel_, target.identity);
     auto options = options_;
     if (start.getCompares() && !base_) options.asker = &asker;
+    options.skipsLost = start.getSkipsLost();
     StepSender sender(directory_, directory_.scope(base_ ? base_->id : 0, target.id), options,
-                      send);
+                      toChannel());
     kj::Promise<void> sending = sender.run(fromWire(start.getResume()));
     auto sent = sending.then([this]() -> kj::Promise<void> { return sendEnd(); });
     auto failed = sent.then([]() -> kj::Promise<void> { return kj::NEVER_DONE; });
-    kj::Promise<void> committed = awaitCommit(asker);
+    kj::Promise<void> committed = awaitCommit(asker, target);
     co_await committed.exclusiveJoin(kj::mv(failed));
     std::vector needed{target.id};
     co_await directory_.removeBases(existing_, mirror_, needed);
@@ -145,11 +147,29 @@ class MirrorSource {
     if (start.getNeedsDemoted()) co_await confirmDemotion();
   }
 
-  Task<void> awaitCommit(MirrorAsker& asker) {
+  StepSender::Sink toChannel() {
+    return [this](schema::MirrorMessage::Reader message) -> kj::Promise<void> {
+      return channel_.send(message);
+    };
+  }
+
+  Task<void> sendFiles(SnapshotInfo target, capnp::List<capnp::Data>::Reader wanted) {
+    std::vector<std::string> paths;
+    for (auto path : wanted) paths.push_back(textOf(path));
+    auto top = co_await directory_.enter(target);
+    StepSender sender(directory_, directory_.scope(0, target.id), {.skipsLost = true}, toChannel());
+    co_await sender.sendFiles(top, kj::mv(paths));
+  }
+
+  Task<void> awaitCommit(MirrorAsker& asker, SnapshotInfo target) {
     // Listening all the while shows when the receiver is gone.
     for (;;) {
       auto received = co_await channel_.receive();
       if (received->root().isCommitted()) co_return;
+      if (received->root().isFetch()) {
+        co_await sendFiles(target, received->root().getFetch());
+        continue;
+      }
       if (!received->root().isAnswer()) failMalformed("a message is out of order");
       asker.answered(received->root().getAnswer());
     }

@@ -42,6 +42,8 @@ Task<void> StepApplier::clear() {
 }
 
 Task<void> StepApplier::apply(schema::MirrorStep::Reader step) {
+  if (isCurrentMarked_ && (step.isWrite() || step.isPunch() || step.isReuse() || step.isSkip()))
+    co_return;
   switch (step.which()) {
     case schema::MirrorStep::LOCATE: {
       auto path = textOf(step.getLocate().getPath());
@@ -72,6 +74,8 @@ Task<void> StepApplier::apply(schema::MirrorStep::Reader step) {
       co_return co_await clone(step.getClone());
     case schema::MirrorStep::REUSE:
       co_return co_await reuse(step.getReuse());
+    case schema::MirrorStep::SKIP:
+      co_return co_await skip();
     case schema::MirrorStep::CLOSE:
       co_return co_await close(step);
   }
@@ -150,6 +154,15 @@ Task<void> StepApplier::open() {
   auto inode = co_await located_.live();
   check(located_.path(), inode.err());
   open_.push_back(kj::refcounted<InodeWriter>(directory_, *inode, located_.path()));
+  isCurrentNew_ = false;
+  co_await noteIfMarked();
+  if (isCurrentMarked_ || cloneSource_ != 0) co_return;
+  // A write into lost data may fail, and would not make the file whole.
+  auto integrity = co_await losses_.known(**inode);
+  check(current().path(), integrity.err());
+  if (!isLost(*integrity)) co_return;
+  isCurrentMarked_ = hasMarkedFiles_ = true;
+  co_await inBackground(current().markAsGap(std::nullopt));
 }
 
 Task<void> StepApplier::attach(std::string name) {
@@ -191,7 +204,9 @@ Task<void> StepApplier::create(schema::MirrorStep::Create::Reader step) {
   check(path, made.err());
   if ((*made)->inode()->kind != node.getKind()) check(path, Errno::EXIST);
   open_.push_back(kj::mv(*made));
-  if (step.hasPermissions())
+  isCurrentNew_ = true;
+  co_await noteIfMarked();
+  if (step.hasPermissions() && !isCurrentMarked_)
     co_await inBackground(current().permit(fromWire(step.getPermissions())));
 }
 
@@ -246,16 +261,18 @@ Task<void> StepApplier::clone(schema::MirrorStep::Clone::Reader from) {
   auto source = co_await hold(directory_.tree().host(), kj::mv(finding));
   check(current().path(), source.err());
   kj::Promise<Errno> cloning = current().cloneFrom(*source);
-  auto tolerant = cloning.then([this, source = *source,
-                                ino = current().inode()->ino](Errno err) -> kj::Promise<Errno> {
-    if (err != Errno::IO) return err;
-    // A timeout has the same code, and is no reason to give a file up.
-    return vfs_.past().isDamaged(source->ino).then([this, source, ino](Outcome<bool> isDamaged) {
-      if (!isDamaged.ok() || !*isDamaged) return Errno::IO;
-      lostFiles_.insert(ino);
-      return Errno::OK;
-    });
-  });
+  auto tolerant = cloning.then(
+      [this, source = *source, ino = current().inode()->ino](Errno err) -> kj::Promise<Errno> {
+        if (err != Errno::IO) return err;
+        // A timeout has the same code, and is no reason to give a file up.
+        kj::Promise<Outcome<Integrity>> asked = losses_.exact(*source);
+        return asked.then([this, source, ino](Outcome<Integrity> integrity) {
+          if (!integrity.ok() || !isLost(*integrity)) return Errno::IO;
+          lostFiles_.insert(ino);
+          return Errno::OK;
+        });
+      });
+  moved_.addReused();
   co_await inBackground(kj::mv(tolerant));
 }
 
@@ -271,10 +288,50 @@ Task<void> StepApplier::close(schema::MirrorStep::Reader step) {
     auto err = co_await stale_->removeIn(current().inode());
     check(current().path(), err);
   }
-  if (step.hasClose()) co_await inBackground(current().finish(fromWire(step.getClose())));
+  if (step.hasClose()) {
+    auto wanted = fromWire(step.getClose());
+    hasMarkedFiles_ |= wanted.xattrs.contains(kGapMarkName);  // the source is a mirror itself
+    auto closing =
+        isCurrentMarked_ ? current().restrictTo(kj::mv(wanted)) : current().finish(kj::mv(wanted));
+    co_await inBackground(kj::mv(closing));
+  }
   current();
   open_.pop_back();
+  isCurrentMarked_ = false;
 }
+
+// --- files that the source cannot read ---
+
+Task<void> StepApplier::noteIfMarked() {
+  if (cloneSource_ != 0) co_return;  // a rollback restores marks like all else
+  auto mark = co_await readMark(vfs_, *current().inode());
+  check(current().path(), mark.err());
+  isCurrentMarked_ = isMarked(*mark);
+  hasMarkedFiles_ |= isCurrentMarked_;
+}
+
+Task<std::optional<HeldInode>> StepApplier::previousVersion() {
+  Outcome<HeldInode> found = Errno::NO_ENT;
+  if (!isCurrentNew_ && !located_.trail().empty()) {
+    found = located_.trail().back();
+  } else if (previous_) {
+    found = co_await previous_->file(current().path().substr(directory_.label().size()));
+  }
+  if (leadsNowhere(found.err()) || found.err() == Errno::INVAL) co_return std::nullopt;
+  check(current().path(), found.err());
+  auto integrity = co_await losses_.exact(**found);
+  check(current().path(), integrity.err());
+  co_return isLost(*integrity) ? std::nullopt : std::optional(*found);
+}
+
+Task<void> StepApplier::skip() {
+  if (!current().inode().isFile()) failMalformed("a step needs an open file");
+  auto previous = co_await previousVersion();
+  isCurrentMarked_ = hasMarkedFiles_ = true;
+  co_await inBackground(current().markAsGap(kj::mv(previous)));
+}
+
+// --- work in the background ---
 
 Task<void> StepApplier::inBackground(kj::Promise<Errno> work, size_t bytes) {
   background_.push_back({kj::mv(work), current().path(), bytes});
@@ -302,24 +359,11 @@ Task<void> StepApplier::sync() {
 Task<void> StepApplier::finish() {
   if (!open_.empty()) failMalformed("a file is still open");
   co_await sync();
-  co_await removeParking();
-  auto err = co_await moved_.convert();
+  auto err = co_await parking_.remove();
   check(directory_.label(), err);
-}
-
-Task<void> StepApplier::removeParking() {
-  auto& top = directory_.inode();
-  auto before = co_await vfs_.getattr(top->ino);
-  check(directory_.label(), before.err());
-  auto hasRemoved = co_await parking_.remove();
-  check(directory_.label(), hasRemoved.err());
-  if (!*hasRemoved) co_return;
-  SetAttr mtime;
-  mtime.mtime = true;
-  mtime.to = *before;
-  auto restored = co_await vfs_.setattr(top->ino, mtime, nullptr, Caller());
-  check(directory_.label(), restored.err());
   co_await sync();
+  err = co_await moved_.convert();
+  check(directory_.label(), err);
 }
 
 Task<bool> StepApplier::settle() {

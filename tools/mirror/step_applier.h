@@ -9,6 +9,7 @@
 //   2. The steps since the last sync() can be applied again after a crash, with the same result.
 
 #include "tools/mirror/base_locator.h"
+#include "tools/mirror/gaps.h"
 #include "tools/mirror/inode_writer.h"
 #include "tools/mirror/moved_files.h"
 #include "tools/mirror/parking.h"
@@ -29,7 +30,9 @@ class StepApplier {
 
   void replace(HeldInode snapshot);
   // For an update without a base: it may reuse the data of that snapshot, and keeps directories.
-  Task<void> clear();  // before an update without a base, but not if it is continued
+  void keepPreviousFrom(HeldInode lastCopy) { previous_.emplace(directory_, kj::mv(lastCopy)); }
+  // For new files that the source cannot read.
+  Task<void> clear();                 // before an update without a base, but not if it is continued
   void resume() { moved_.addAll(); }  // what the interrupted run has moved is not known
   Task<void> apply(schema::MirrorStep::Reader step);  // which lives until then
   Task<void> sync();
@@ -37,6 +40,7 @@ class StepApplier {
   Task<bool> settle();
   // After a failure: waits for the rest. False: a call has timed out, and may yet take effect.
 
+  bool hasMarkedFiles() const { return hasMarkedFiles_; }  // it has seen or made a mark (gaps.h)
   bool hasCreatedInodes() const { return hasCreatedInodes_; }
   const std::set<InodeId>& lostFiles() const { return lostFiles_; }  // they could not be cloned
   std::string currentPath() const { return open_.empty() ? "" : open_.back()->path(); }
@@ -60,7 +64,9 @@ class StepApplier {
   Task<void> clone(schema::MirrorStep::Clone::Reader from);
   Task<void> reuse(schema::MirrorRange::Reader range);
   Task<void> close(schema::MirrorStep::Reader step);
-  Task<void> removeParking();
+  Task<void> noteIfMarked();
+  Task<void> skip();
+  Task<std::optional<HeldInode>> previousVersion();
 
   InodeWriter& current();
   std::string newEntryPath(const std::string& name);  // in current()
@@ -77,11 +83,14 @@ class StepApplier {
   MovedFiles moved_{directory_};
   std::optional<BaseLocator> replaced_;  // these two after replace()
   std::optional<StaleDirectories> stale_;
+  std::optional<BaseLocator> previous_;
+  LossCheck losses_{vfs_};
   std::set<InodeId> lostFiles_;
   std::vector<kj::Own<InodeWriter>> open_;
   std::deque<Background> background_;
   size_t backgroundBytes_ = 0;
-  bool hasCreatedInodes_ = false, hasTimedOut_ = false;
+  bool hasCreatedInodes_ = false, hasTimedOut_ = false, hasMarkedFiles_ = false;
+  bool isCurrentNew_ = false, isCurrentMarked_ = false;
 };
 
 }  // namespace dfs

@@ -2,6 +2,7 @@
 
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "fuse-client/paths/loss_check.h"
 #include "fuse-client/vfs/wire_forms.h"
 #include "tools/mirror/inode_forms.h"
 
@@ -111,6 +112,15 @@ Task<MirrorBatch> readClosing(MirrorDirectory& directory, uint64_t snapshot, Dif
   MirrorBatch batch(1);
   toWire(attributes, batch[0].initStep().initClose());
   co_return kj::mv(batch);
+}
+
+Task<Integrity> readIntegrity(MirrorDirectory& directory, uint64_t snapshot, DiffName name) {
+  auto file = co_await findInSnapshot(directory, snapshot, name);
+  if (!file.ok()) failUnreadable(directory, name, file.err());
+  LossCheck losses(directory.vfs());
+  auto integrity = co_await losses.exact(**file);
+  if (!integrity.ok()) failUnreadable(directory, name, integrity.err());
+  co_return *integrity;
 }
 
 Task<MirrorBatch> readBlockChanges(MirrorDirectory& directory, DiffScope scope,

@@ -4,6 +4,7 @@
 // Thread: the loop's. The directory outlives the promises; several may run at once.
 // Errors: thrown as failCommand() does, with the file's path.
 
+#include "fuse-client/vfs/integrity.h"
 #include "tools/mirror/comparison.h"
 
 namespace dfs {
@@ -13,6 +14,8 @@ using MirrorBatch = std::vector<OutgoingMirrorMessage>;
 Task<MirrorBatch> readCreation(MirrorDirectory& directory, uint64_t snapshot, DiffName name,
                                bool withPermissions);
 Task<MirrorBatch> readClosing(MirrorDirectory& directory, uint64_t snapshot, DiffName name);
+
+Task<Integrity> readIntegrity(MirrorDirectory& directory, uint64_t snapshot, DiffName name);
 
 Task<MirrorBatch> readBlockChanges(MirrorDirectory& directory, DiffScope scope,
                                    std::optional<DiffName> from, DiffName to, uint64_t index);

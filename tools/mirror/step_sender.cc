@@ -4,6 +4,7 @@
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "fuse-client/vfs/wire_forms.h"
+#include "tools/mirror/gaps.h"
 #include "tools/mirror/inode_forms.h"
 
 namespace dfs {
@@ -17,6 +18,12 @@ constexpr uint64_t kComparedBytesMin = 256;  // less is cheaper to send than to 
 [[noreturn]] void failToResume() {
   failCommand(kExitFailed,
               "the interrupted update cannot be continued; run `dfs mirror sync --restart`");
+}
+
+MirrorBatch skipStep() {
+  MirrorBatch batch(1);
+  batch[0].initStep().setSkip();
+  return batch;
 }
 
 }  // namespace
@@ -76,6 +83,7 @@ void StepSender::count(const DiffEntry& entry) {
 }
 
 Task<void> StepSender::offerCheckpoint(uint64_t block) {
+  if (!sendsCheckpoints_) co_return;
   auto nowMs = directory_.env().clock.bootMs();
   if (bytesSinceCheckpoint_ < options_.checkpointBytes &&
       nowMs - checkpointedMs_ < options_.checkpointMs)
@@ -198,6 +206,11 @@ Task<void> StepSender::sendContents(DiffEntry entry) {
     clone.setName(dataOf(entry.to->name));
     co_return co_await enqueue(kj::mv(message));
   }
+  if (hasTimedOut_) {
+    auto integrity = co_await readIntegrity(directory_, scope_.to, *entry.to);
+    if (integrity == Integrity::UNAVAILABLE)
+      co_return co_await enqueue(kj::Promise<MirrorBatch>(skipStep()));
+  }
   std::optional cursor = DiffCursor{done_.changes == resume_.changes ? resume_.block : 0};
   if (attr.size <= attr.blockBytes) co_return co_await sendBlock(entry, 0);
   while (cursor) {
@@ -205,6 +218,7 @@ Task<void> StepSender::sendContents(DiffEntry entry) {
         co_await directory_.vfs().snapshots().diff(scope_, DiffPart::BLOCKS, attr.ino, *cursor);
     if (!page.ok()) failInMirror(directory_.label(), page.err());
     for (auto index : page->blocks) {
+      if (skipped_ == attr.ino) co_return;
       co_await sendBlock(entry, index);
       co_await offerCheckpoint(index + 1);
     }
@@ -220,10 +234,60 @@ Task<void> StepSender::sendBlock(DiffEntry entry, uint64_t index) {
     if (!path.ok()) failInMirror(directory_.label(), path.err());
     if (path->size() <= kLocatePathBytesMax) {
       auto batch = compareBlock(directory_, scope_.to, *entry.to, index, *options_.asker, *path);
-      co_return co_await enqueue(kj::mv(batch), bytes);
+      co_return co_await enqueue(unlessLost(kj::mv(batch), *entry.to), bytes);
     }
   }
-  co_await enqueue(readBlockChanges(directory_, scope_, entry.from, *entry.to, index), bytes);
+  auto batch = readBlockChanges(directory_, scope_, entry.from, *entry.to, index);
+  co_await enqueue(unlessLost(kj::mv(batch), *entry.to), bytes);
+}
+
+Task<MirrorBatch> StepSender::unlessLost(kj::Promise<MirrorBatch> reading, DiffName file) {
+  auto tried = co_await attempt(kj::mv(reading));
+  KJ_IF_MAYBE(batch, tried.value) co_return kj::mv(*batch);
+  auto integrity = Integrity::WHOLE;
+  if (options_.skipsLost) integrity = co_await readIntegrity(directory_, scope_.to, file);
+  if (integrity == Integrity::WHOLE)
+    kj::throwFatalException(kj::mv(KJ_ASSERT_NONNULL(tried.failure)));
+  hasTimedOut_ |= integrity == Integrity::UNAVAILABLE;
+  skipped_ = file.attr.ino;
+  co_return skipStep();
+}
+
+// --- single files ---
+
+Task<std::optional<DiffName>> StepSender::findWhole(BaseLocator& locator, std::string path) {
+  auto file = co_await locator.file(path);
+  if (leadsNowhere(file.err()) || file.err() == Errno::INVAL) co_return std::nullopt;
+  if (!file.ok()) failInMirror(locator.path(), file.err());
+  auto mark = co_await readMark(directory_.vfs(), **file);
+  if (!mark.ok()) failInMirror(locator.path(), mark.err());
+  auto trail = locator.trail();
+  auto& history = directory_.vfs().past();
+  DiffName name;
+  name.directory = trail.size() < 2 ? scope_.directory : history.origin(trail.rbegin()[1]->ino);
+  name.name = path.substr(path.rfind('/') + 1);
+  name.attr = **file;
+  name.attr.ino = locator.ino();
+  auto integrity = co_await readIntegrity(directory_, scope_.to, name);
+  co_return integrity != Integrity::WHOLE || isMarked(*mark) ? std::nullopt : std::optional(name);
+}
+
+Task<void> StepSender::sendFiles(HeldInode top, std::vector<std::string> paths) {
+  sendsCheckpoints_ = false;
+  BaseLocator locator(directory_, top);
+  for (auto& path : paths) {
+    DiffEntry entry;
+    entry.to = co_await findWhole(locator, path);
+    if (entry.to) {
+      co_await sendContents(entry);
+      co_await enqueue(readClosing(directory_, scope_.to, *entry.to));
+      continue;
+    }
+    auto refusal = skipStep();
+    refusal.emplace_back().initStep().adoptClose({});
+    co_await enqueue(kj::Promise<MirrorBatch>(kj::mv(refusal)));
+  }
+  co_await drainTo(0);
 }
 
 // --- the queue ---

@@ -20,6 +20,8 @@ struct StepOptions {
   uint64_t checkpointBytes = 64U << 20;
   uint64_t checkpointMs = 10'000;
   MirrorAsker* asker = nullptr;  // without a base: the receiver may have the data. It outlives this
+  bool skipsLost =
+      false;  // a file that cannot be read gets the step `skip`; otherwise the run fails
 };
 
 class StepSender {
@@ -30,6 +32,8 @@ class StepSender {
   KJ_DISALLOW_COPY(StepSender);
 
   Task<void> run(StepPosition resume = {});
+  Task<void> sendFiles(HeldInode top, std::vector<std::string> paths);
+  // Instead of run(), the answer to `fetch`. top: of the snapshot. REQUIRES: the scope has no base.
 
  private:
   enum class Pass { PARK, REMOVE, BUILD };
@@ -55,6 +59,8 @@ class StepSender {
   Task<void> locate(DiffName name);
   Task<void> sendContents(DiffEntry entry);
   Task<void> sendBlock(DiffEntry entry, uint64_t index);
+  Task<MirrorBatch> unlessLost(kj::Promise<MirrorBatch> reading, DiffName file);
+  Task<std::optional<DiffName>> findWhole(BaseLocator& locator, std::string path);
   Task<void> closeTop();
 
   kj::Promise<void> enqueue(OutgoingMirrorMessage message);
@@ -73,6 +79,9 @@ class StepSender {
   std::optional<std::string> located_;
   std::deque<Queued> queue_;  // being read, in the order in which they are sent
   uint64_t queuedWeight_ = 0;
+  InodeId skipped_;           // the last file that has turned out to be unreadable
+  bool hasTimedOut_ = false;  // on a store that is down, so further files are checked first
+  bool sendsCheckpoints_ = true;
   uint64_t bytesSinceCheckpoint_ = 0, checkpointedMs_ = 0;
 };
 

@@ -4,6 +4,7 @@
 #include "common/posix/touched.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
+#include "fuse-client/paths/loss_check.h"
 #include "fuse-client/paths/snapshot_use.h"
 #include "fuse-client/paths/tree_iterator.h"
 #include "fuse-client/vfs/past.h"
@@ -136,6 +137,7 @@ class CopyVerifier {
   }
 
   Task<void> compare(VerifiedEntry::Reader theirs, HeldInode inode, std::string path) {
+    if (theirs.getIsLost()) co_return differs(path, "the source has lost its data");
     OutgoingMirrorMessage message;
     auto own = message.root().initEntry();
     auto err = co_await describeEntry(directory_.tree(), inode, own);
@@ -172,13 +174,18 @@ Task<void> sendEntries(MirrorDirectory& directory, SnapshotInfo snapshot, Mirror
   SnapshotUse use(directory.tree());
   auto top = co_await enterPinned(directory, kj::mv(snapshot), use);
   TreeIterator entries(directory.tree(), top);
+  LossCheck losses(directory.vfs());
   for (std::optional next = TreeIterator::Entry{{top, "", top}, "", 0}; next;) {
     OutgoingMirrorMessage message;
     auto entry = message.root().initEntry();
     entry.setDepth(next->depth);
     entry.setName(dataOf(next->spot.name));
     auto err = co_await describeEntry(directory.tree(), *next->spot.inode, entry);
-    if (err != Errno::OK) failInMirror(directory.label() + next->path, err);
+    if (err == Errno::IO) {
+      auto integrity = co_await losses.exact(**next->spot.inode);
+      entry.setIsLost(integrity.ok() && isLost(*integrity));
+    }
+    if (err != Errno::OK && !entry.getIsLost()) failInMirror(directory.label() + next->path, err);
     co_await channel.send(message.root());
     auto found = co_await entries.next();
     if (!found.ok()) failInMirror(directory.label() + entries.failedPath(), found.err());

@@ -79,6 +79,7 @@ class RollbackPlanner {
   const std::optional<Time> taken_;
   Descent& descent_;
   TreeObserver& observer_;
+  LossCheck losses_{vfs_};
   RollbackPlan plan_;
   OwnPolicies policies_;         // in the target; if there are any, also the top's inherited one
   std::set<InodeId> quotas_;     // in the target
@@ -177,15 +178,13 @@ Task<Errno> RollbackPlanner::compare(RollbackStep& into, Parent parent, TreeEntr
                                      Present today, std::string path) {
   auto& old = from.inode;
   observer_.begins(path, *old);
-  if (old.isFile()) {
-    // Equal metadata would hide the loss (F13).
-    auto damaged = co_await vfs_.past().isDamaged(old->ino);
-    if (damaged.err() == Errno::IO) co_return Errno::IO;
-    if (damaged.ok() && *damaged) {
-      descent_.skip(path, Errno::IO);
-      leavesGaps_ = leavesGaps_ || !today || (*today)->ino != vfs_.past().origin(old->ino);
-      co_return Errno::OK;
-    }
+  // Also if it is unchanged: equal metadata would hide the loss.
+  auto verdict = co_await losses_.mayCopy(*old, today && !isUnchangedSince(vfs_, *old, **today));
+  if (!verdict.ok()) co_return verdict.err();
+  if (verdict->refusal != Errno::OK) {
+    descent_.skip(path, verdict->refusal);
+    leavesGaps_ = leavesGaps_ || !today || !today->isFile();
+    co_return Errno::OK;
   }
   auto origin = vfs_.past().origin(old->ino);
   RollbackStep step{.name = from.name,

@@ -1,28 +1,20 @@
 #include "tools/restore/snapshot_match.h"
 
-#include "common/base/limits.h"
 #include "fuse-client/paths/copier.h"
 #include "fuse-client/paths/likeness.h"
 #include "fuse-client/vfs/snapshots.h"
 
 #include <fcntl.h>
 
-#include <algorithm>
-
 namespace dfs {
 namespace {
 
-Task<bool> haveSameBytes(Tree& tree, HeldInode a, HeldInode b) {
+Task<bool> readAlike(Tree& tree, HeldInode a, HeldInode b) {
   // What cannot be read differs: a damaged file is a reason to roll back.
   auto first = co_await tree.open(a, O_RDONLY);
   auto second = co_await tree.open(b, O_RDONLY);
   if (!first.ok() || !second.ok()) co_return false;
-  for (uint64_t at = 0; at < a->size; at += kReadBytesMax) {
-    auto one = co_await first->read(at, kReadBytesMax);
-    auto other = co_await second->read(at, kReadBytesMax);
-    if (!one.ok() || !other.ok() || !std::ranges::equal(*one, *other)) co_return false;
-  }
-  co_return true;
+  co_return co_await haveSameBytes(*first, *second, 0, a->size);
 }
 
 Task<Outcome<bool>> haveSameTarget(Vfs& vfs, InodeId a, InodeId b) {
@@ -46,7 +38,7 @@ Task<Outcome<bool>> matchesSnapshot(Tree& tree, HeldInode inSnapshot, HeldInode 
   if (!today.isFile() || old.size == 0) co_return true;
   same = co_await tree.vfs().snapshots().sharesAllBlocks(old.ino, today->ino);
   if (same.ok() && *same) co_return true;
-  co_return co_await haveSameBytes(tree, inSnapshot, today);
+  co_return co_await readAlike(tree, inSnapshot, today);
 }
 
 }  // namespace dfs

@@ -334,7 +334,7 @@ Task<Errno> restoreSnapshot(Tree& tree, HeldInode from, Spot to, TreeObserver& o
   // pin. So it plans again, rather than give up a snapshot that would then expire.
   constexpr uint32_t kAttemptsMax = 3;
   SnapshotUse use(tree);
-  auto err = co_await use.begin(from);
+  auto err = co_await use.begin(from, to.inode ? (*to.inode)->ino : InodeId());
   if (err != Errno::OK) observer.failed("", err);
   for (uint32_t attempts = 1; err == Errno::OK; ++attempts) {
     AttemptFailures failures;

@@ -59,7 +59,8 @@ void readStatus(const status::Cluster& cluster, ClusterReport& state) {
   }
   for (auto& issue : cluster.health.issues) {
     if (issue.code == "STORE_SYNCING" || issue.code == "CHAINS_SHORT") state.isReplicating = true;
-    if (issue.code == "STORES_APART") state.storesApart.push_back(issue.what);
+    if (issue.code == "STORES_APART")
+      state.storesApart.insert(issue.stores.begin(), issue.stores.end());
   }
   for (auto& one : cluster.nameservers) {
     state.nameServers.push_back({.name = one.name,

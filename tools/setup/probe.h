@@ -11,6 +11,7 @@
 #include <rpc-schema/admin.capnp.h>
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,8 +30,8 @@ struct ListedDaemon {
   // Of a store:
   std::string host = {};
   bool drained = false;
-  std::string moving = {};  // progress, for people
-  bool stuck = false;       // all that is left to move
+  std::string moving = {};        // progress, for people
+  bool stuck = false;             // all that is left to move
   std::string storageClass = {};  // empty: not known
 };
 
@@ -44,7 +45,7 @@ struct ClusterReport {
   bool serving = false;  // it is the leader; only then the rest is known
   std::vector<ListedDaemon> nameServers;
   std::vector<ListedDaemon> stores;
-  std::vector<std::string> storesApart;  // "A and B cannot reach each other"
+  std::set<std::string> storesApart;  // each cannot reach some other store
   bool hasChains = false;
   bool isReplicating = false;  // chains are getting replicas that they lack
   uint32_t replicas = 1;

@@ -297,11 +297,8 @@ class Setup {
                     [](auto* store) { return isCalledFromElsewhere(portOf(store->listen()[0])); });
       if (stores.empty()) return true;
       cluster_.refresh();
-      for (auto& pair : cluster_->storesApart) {
-        auto words = split(pair, ' ');
-        for (auto* store : stores) {
-          if (words.at(0) == store->name() || words.at(2) == store->name()) refuseUnreached(*store);
-        }
+      for (auto* store : stores) {
+        if (cluster_->storesApart.contains(store->name())) refuseUnreached(*store);
       }
       return false;
     });

@@ -9,6 +9,7 @@
 #include "common/program/process.h"
 #include "common/text/sentence.h"
 #include "common/text/time_text.h"
+#include "fuse-client/paths/loss_check.h"
 #include "fuse-client/paths/version_reader.h"
 
 #include <signal.h>
@@ -73,6 +74,10 @@ const char* errorText(Errno err) {
   switch (err) {
     case kFileChanged:
       return "the file changed while it was read; try again";
+    case kDataLost:
+      return "its data is lost, so it was left out; see `dfs lost ls`";
+    case kDataUnavailable:
+      return "its data is on a store that is down, so it was left out; see `dfs status`";
     case kRedirected:
       return kRedirectedText;
     case Errno::QUOTA:
@@ -86,6 +91,7 @@ const char* errorText(Errno err) {
 }
 
 int exitCodeFor(Errno err) {
+  if (err == kDataLost || err == kDataUnavailable) return kExitPartial;
   return err == kRedirected ? kExitDenied : exitCodeOf(toHost(err));
 }
 
@@ -105,8 +111,8 @@ void failPast(const std::string& path, const std::string& at, Errno err) {
   }
   if (err == Errno::INVAL && namesSnapshot(at)) {
     failCommand(kExitUsage, path + " has no snapshot named " + at +
-                                   " (see `dfs snapshot ls`), and that is not a valid time like " +
-                                   kTimeForms);
+                                " (see `dfs snapshot ls`), and that is not a valid time like " +
+                                kTimeForms);
   }
   if (err != Errno::NO_ENT) failErrno(path, err);
   if (namesSnapshot(at)) failCommand(kExitNotFound, path + ": it is not in the snapshot " + at);
@@ -237,8 +243,16 @@ Task<void> Remote::must(kj::Promise<Errno> asked, std::string path) {
   if (err != Errno::OK) failErrno(path, err);
 }
 
+Task<std::string> Remote::resolveState(std::string path, std::string at) {
+  auto time = parseAgeInWords(at, env().clock.wallTime());
+  if (!time) co_return at;
+  auto found = co_await answered<Outcome<HeldInode>>(tree().findAt(path, at, LastLink::KEEP));
+  co_return found.err() == Errno::INVAL ? exactTime(*time) : at;
+}
+
 Task<HeldInode> Remote::findAt(std::string path, std::string at, LastLink last,
                                std::string called) {
+  at = co_await resolveState(path, at);
   auto found = co_await answered<Outcome<HeldInode>>(tree().findAt(path, at, last));
   if (found.ok()) co_return kj::mv(*found);
   if (at.empty()) failErrno(called, found.err());

@@ -71,8 +71,10 @@ class Remote {
   WorkerPool& files() { return pool_; }  // for calls on this machine's files
   const Caller& caller() const { return caller_; }
 
+  Task<std::string> resolveState(std::string path, std::string at);
+  // `at`; but for an age in words, like "yesterday", its time, unless a snapshot of the path has that name.
   Task<HeldInode> findAt(std::string path, std::string at, LastLink last, std::string called);
-  // As Tree::findAt(). Throws what is wrong, as said of `called`.
+  // As Tree::findAt(), after resolveState(). Throws what is wrong, as said of `called`.
 
   Task<Acl> accessList(Attr attr, std::string path);  // empty: it has none
   Task<void> demand(Attr attr, uint32_t want, std::string path);

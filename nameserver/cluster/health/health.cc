@@ -44,8 +44,7 @@ void forecastReplacements(Effects& effects, const HealthFacts& f) {
     sample.chains[id] = chain;
     for (auto& m : chain.members) then[m.node].held[id] = f.summaries.at(m.node).heldOf(id);
   }
-  for (auto& [id, work] : heal(sample, then, f.pools).ofStore)
-    effects[id.value].replacement = work;
+  for (auto& [id, work] : heal(sample, then, f.pools).ofStore) effects[id.value].replacement = work;
 }
 
 Effects effectsOf(const HealthFacts& f) {
@@ -132,6 +131,7 @@ void outOfService(std::vector<HealthSentence>& all, const HealthFacts& f, const 
   if (store != nullptr && !store->broken.empty()) {
     s.code = "STORE_BROKEN";
     s.what = "the store of " + node.name + " is out of service: " + store->broken;
+    s.hide(store->broken);
     s.doing = "the other members of its chains continue without it";
     s.advice = "check the disk of " + node.name + " on " + node.host;
     since = store->silentSinceMs != 0 ? store->silentSinceMs : since;
@@ -194,6 +194,7 @@ bool waitsForItsDisk(std::vector<HealthSentence>& all, const Effect& effect,
                    "mount the disk of " + node.name + " on " + node.host +
                        "; if the store is lost, create a new one: " + *command,
                    registry.nowMs() - registry.silentMs(node.id)});
+    all.back().hide(*command);
     return true;
   }
   return false;

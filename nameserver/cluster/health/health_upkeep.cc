@@ -79,6 +79,7 @@ void diskState(Sentences& all, const HealthFacts& f, const NodeInfo& node,
         "it restores them from its second copy or from other replicas",
         "check its disk on " + node.host + "; if more appear: dfs node drain " + node.name,
         report.lastDamageAtSec));
+    all.back().hide(report.lastDamage);
   }
   if (report.isOutOfInodes) {
     all.push_back(notice(
@@ -183,6 +184,7 @@ void apart(Sentences& all, const HealthFacts& f) {
                      "check the network between " + one.host + " and " + two.host +
                          ", and the addresses that they advertise",
                      sinceMs});
+      all.back().stores = {one.name, two.name};
     }
   }
 }

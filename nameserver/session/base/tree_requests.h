@@ -9,6 +9,8 @@
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
 
+#include <rpc-schema/namespace.capnp.h>
+
 #include <functional>
 
 namespace dfs {
@@ -18,7 +20,7 @@ struct TreeClient {
   std::optional<Restrictions> restrictions;
 };
 
-using FormatUpgrade = std::function<kj::Promise<void>()>;  // as `dfs upgrade finalize`
+using FormatUpgrade = std::function<kj::Promise<void>(Feature)>;  // GroupManager::finalizeFor()
 
 class TreeRequests {
  public:
@@ -33,6 +35,8 @@ class TreeRequests {
   bool supports(Feature feature);
   Task<Errno> require(Feature feature, bool mayRaise);
   // NOT_SUP.
+  Task<Errno> serve(TreeClient client, schema::Session::MetadataFormatParams::Reader params,
+                    schema::Session::MetadataFormatResults::Builder results);
   Errno checkDirectory(InodeId ino);  // STALE, NOT_DIR; NO_ENT: it was removed
   std::optional<std::string> pathTo(InodeId directory, InodeId from, const TreeClient& client,
                                     schema::Credentials::Reader user);

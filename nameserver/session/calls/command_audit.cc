@@ -113,18 +113,21 @@ CommandAudit::Actions CommandAudit::actionsOf(Rpc::PurgeParams::Reader params) {
 }
 
 CommandAudit::Actions CommandAudit::actionsOf(Rpc::ChangeSnapshotsParams::Reader params) {
-  auto text = snapshotChange(params.getChange());
+  auto text = snapshotChange(params.getChange(), params.getRollsBack());
   if (text.empty()) return {};
   return {{auditedUid(params.getCredentials()), text}};
 }
 
-std::string CommandAudit::snapshotChange(schema::SnapshotChange::Reader change) {
+std::string CommandAudit::snapshotChange(schema::SnapshotChange::Reader change,
+                                         uint64_t rollsBack) {
   auto named = [this](const std::string& verb, uint64_t id) {
     auto store = queries_.store();
     auto snapshot = meta::findSnapshot(store, id);
     if (!snapshot) return std::string();  // nothing will change
     return verb + " the snapshot " + snapshot->name + " of " + pathOf(snapshot->home.value);
   };
+  if (change.isPin() && rollsBack != 0)
+    return named("begin to roll back " + pathOf(rollsBack) + " to", change.getPin().getSnapshot());
   if (change.isRemove()) return named("remove", change.getRemove());
   if (change.isHold()) return named("hold", change.getHold());
   if (change.isRelease()) return named("release", change.getRelease());

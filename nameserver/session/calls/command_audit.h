@@ -105,7 +105,7 @@ class CommandAudit {
   Actions inBatch(capnp::List<Rpc::Ordered>::Reader commands);
   std::string tokenChange(schema::Command::Do::Reader what, TokenDirectories& known);
   std::string tokenAt(uint64_t parent, Bytes name, TokenDirectories& known);
-  std::string snapshotChange(schema::SnapshotChange::Reader change);
+  std::string snapshotChange(schema::SnapshotChange::Reader change, uint64_t rollsBack);
   std::string offsiteChange(schema::OffsiteChange::Reader change);
   // These four are empty for what needs no line.
   std::string pathOf(uint64_t ino);

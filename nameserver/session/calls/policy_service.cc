@@ -258,6 +258,7 @@ void PolicyService::addHealth(std::vector<HealthSentence>& all) {
                            "write there",
                  .sinceMs = 0,
                  .notice = !isWeak});
+  all.back().hide(names);
 }
 
 }  // namespace dfs

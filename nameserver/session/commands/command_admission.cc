@@ -29,7 +29,7 @@ Task<Errno> CommandAdmission::prepare(CallOrigin caller, schema::Command::Reader
   bool takesName = command.getDo().isUnlink() || command.getDo().isRename();
   if (takesName && command.getCredentials().getAcknowledged()) co_return Errno::CHANGED;
   if (command.getDo().isClone()) {
-    auto refusal = co_await restoredBlocks_.checkClone(command);
+    auto refusal = co_await integrity_.checkClone(command);
     if (refusal != Errno::OK) co_return refusal;
   }
   for (auto directory : directoriesOpenedBy(queries_, command))

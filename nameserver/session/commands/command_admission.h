@@ -5,11 +5,11 @@
 // Invariant: no two commands in flight touch the same directory entry. So when a command is applied,
 // its names refer to the inodes whose leases were recalled for it (G6).
 
+#include "nameserver/session/calls/integrity_service.h"
 #include "nameserver/session/commands/needs.h"
 #include "nameserver/session/leases/lease_service.h"
 #include "nameserver/session/leases/watches.h"
 #include "nameserver/session/quotas/quota_admission.h"
-#include "nameserver/session/snapshots/restored_blocks.h"
 
 namespace dfs {
 
@@ -31,7 +31,7 @@ class CommandAdmission {
  public:
   CommandAdmission(Queries& queries, Replicator& replicator, SessionTable& sessions,
                    OrphanPins& pins, LeaseService& leases, LeaseBarrier& barrier,
-                   QuotaAdmission& quotas, RestoredBlocks& restoredBlocks)
+                   QuotaAdmission& quotas, IntegrityService& integrity)
       : queries_(queries),
         replicator_(replicator),
         sessions_(sessions),
@@ -39,7 +39,7 @@ class CommandAdmission {
         leases_(leases),
         barrier_(barrier),
         quotas_(quotas),
-        restoredBlocks_(restoredBlocks) {}
+        integrity_(integrity) {}
   KJ_DISALLOW_COPY(CommandAdmission);
 
   Task<Errno> prepare(CallOrigin caller, schema::Command::Reader command, PendingCommand& pending);
@@ -64,7 +64,7 @@ class CommandAdmission {
   LeaseService& leases_;
   LeaseBarrier& barrier_;
   QuotaAdmission& quotas_;
-  RestoredBlocks& restoredBlocks_;
+  IntegrityService& integrity_;
   std::set<NameKey> namesInFlight_;
   Signal namesReleased_;
 };

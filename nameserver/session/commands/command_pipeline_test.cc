@@ -21,8 +21,7 @@ struct PipelineAlone : GrantLayer {
   }
 
   Rpc::ApplyResults::Builder reply = nullptr;
-  CommandAdmission admission{queries, replicator, table,  pins,
-                             leases,  barrier,    quotas, restoredBlocks};
+  CommandAdmission admission{queries, replicator, table, pins, leases, barrier, quotas, integrity};
   HoleAudit holes{env,   queries, replicator,       cluster, stamper,
                   table, leases,  caches.watches(), quotas};
   CommandProposer proposer{queries, replicator, stamper, table, holders,

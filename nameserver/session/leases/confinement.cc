@@ -165,7 +165,8 @@ Errno Confinement::command(schema::Command::Reader command) {
       return lease(InodeId(what.getPunch().getIno()));
     case What::CLONE:
       if (what.getClone().getAnyPool()) return Errno::PERM;
-      return firstError(readSource(what.getClone()), lease(InodeId(what.getClone().getTo())));
+      return firstError(readIn(what.getClone().getSnapshot(), InodeId(what.getClone().getFrom())),
+                        lease(InodeId(what.getClone().getTo())));
     case What::ACCESSED:
     case What::DELETE_ORPHANS:
       return Errno::OK;  // rewrite() takes out what is not the session's
@@ -174,10 +175,9 @@ Errno Confinement::command(schema::Command::Reader command) {
   }
 }
 
-Errno Confinement::readSource(schema::Clone::Reader clone) {
-  InodeId from(clone.getFrom());
-  if (clone.getSnapshot() == 0) return read(from);
-  bool may = queries_.snapshots(tree_.restrictions()).mayRead(clone.getSnapshot(), from);
+Errno Confinement::readIn(uint64_t snapshot, InodeId file) {
+  if (snapshot == 0) return read(file);
+  bool may = queries_.snapshots(tree_.restrictions()).mayRead(snapshot, file);
   return may ? Errno::OK : Errno::STALE;
 }
 

@@ -29,7 +29,8 @@ class Confinement {
   Errno see(InodeId ino);  // its attributes
   Errno search(InodeId directory);
   Errno read(InodeId ino);
-  Errno list(InodeId directory);  // with the attributes of its entries
+  Errno readIn(uint64_t snapshot, InodeId file);  // 0: the file is live, or in history
+  Errno list(InodeId directory);                  // with the attributes of its entries
   Errno readXattr(InodeId ino, Bytes name);
   Errno lease(InodeId ino);
   bool mayWriteBehind();
@@ -52,7 +53,6 @@ class Confinement {
  private:
   Errno seeInside(InodeId ino);  // as see(), but a lease does not make up for having left
   bool holds(InodeId ino) { return leases_.holder(ino) == session_; }
-  Errno readSource(schema::Clone::Reader clone);
   Errno changeName(uint64_t directory, Bytes name);
   Errno create(schema::Create::Reader create);
   Errno link(schema::Link::Reader link);

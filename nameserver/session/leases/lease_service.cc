@@ -69,7 +69,8 @@ Errno LeaseService::releasing(CallOrigin caller, Rpc::ReleasingParams::Reader pa
   constexpr size_t kWaitsForMax = 200;
   std::string waitsFor = params.getWaitsFor().cStr();
   if (waitsFor.size() > kWaitsForMax) waitsFor.resize(kWaitsForMax);
-  table_.sign(InodeId(params.getIno()), caller.session, params.getSequence(), kj::mv(waitsFor));
+  table_.sign(InodeId(params.getIno()), caller.session, params.getSequence(), kj::mv(waitsFor),
+              ChainId(params.getWaitsForChain()));
   results.setMaySuspend(table_.maySuspend(InodeId(params.getIno()), caller.session));
   return Errno::OK;
 }

@@ -288,7 +288,8 @@ bool LeaseTable::claim(InodeId ino, SessionId session, uint64_t sequence, bool m
     if (entry->sequence == kPresumed) entry->sequence = sequence;
     return entry->sequence == sequence;
   }
-  if (!mayTake || (held && (entry->sequence == kPresumed || entry->sequence > sequence))) return false;
+  if (!mayTake || (held && (entry->sequence == kPresumed || entry->sequence > sequence)))
+    return false;
   if (held) {
     sender_.sendRecall(entry->holder, ino, entry->sequence);
     clearHolder(ino, *entry);
@@ -333,11 +334,13 @@ void LeaseTable::sendRecall(InodeId ino, Entry& entry) {
   sender_.sendRecall(entry.holder, ino, entry.sequence);
 }
 
-void LeaseTable::sign(InodeId ino, SessionId session, uint64_t sequence, std::string waitsFor) {
+void LeaseTable::sign(InodeId ino, SessionId session, uint64_t sequence, std::string waitsFor,
+                      ChainId chain) {
   auto entry = heldExactly(ino, session, sequence);
   if (entry == nullptr) return;
   entry->recall.lastSignMs = now();
   entry->recall.waitsFor = kj::mv(waitsFor);
+  entry->recall.waitsForChain = chain;
 }
 
 void LeaseTable::recallAnswered(InodeId ino, SessionId session, uint64_t sequence) {
@@ -376,7 +379,7 @@ std::vector<LeaseTable::RecallStatus> LeaseTable::recalls() {
     auto& e = *find(ino);
     all.push_back({ino, e.holder, e.sequence, e.recall.sinceMs,
                    std::max(e.recall.sinceMs, e.recall.lastSignMs), e.recall.sentMs != 0,
-                   e.recall.waitsFor, e.waiters.size()});
+                   e.recall.waitsFor, e.waiters.size(), e.recall.waitsForChain});
   }
   return all;
 }

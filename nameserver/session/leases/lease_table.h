@@ -63,6 +63,7 @@ class LeaseTable {
     bool sent;
     std::string waitsFor;
     size_t waiters;
+    ChainId waitsForChain = {};
   };
 
   LeaseTable(Env& env, RecallSender& sender, uint64_t firstSequence);
@@ -85,7 +86,9 @@ class LeaseTable {
   uint64_t offer(InodeId ino, SessionId session);
   // A grant that nobody waits for, also while the session itself is at work there; its holder answers a recall that comes before he has heard of it. 0: somebody has or wants the inode,
   // or it is contended.
-  bool isHeld(InodeId ino, SessionId session, uint64_t sequence) { return heldExactly(ino, session, sequence) != nullptr; }
+  bool isHeld(InodeId ino, SessionId session, uint64_t sequence) {
+    return heldExactly(ino, session, sequence) != nullptr;
+  }
   bool mayGrant(InodeId ino, SessionId session);
   // At once and without a recall: nobody else holds, uses or waits for it. Not a grant that the session has already, as from an
   // offer: it would keep that in two places, and go on using it after one of them has released it.
@@ -94,7 +97,7 @@ class LeaseTable {
   bool isContended(InodeId ino) const { return contention_.contains(ino); }
   SessionId holder(InodeId ino);
   bool isOnlyOffered(InodeId ino);  // held by offer(), with no grant() since
-  uint64_t sequence(InodeId ino);  // of the grant that stands; 0: none
+  uint64_t sequence(InodeId ino);   // of the grant that stands; 0: none
 
   void acknowledged(InodeId ino, SessionId session, uint64_t sequence);
   void released(InodeId ino, SessionId session, uint64_t sequence, bool isSuspended = false);
@@ -104,7 +107,8 @@ class LeaseTable {
   bool maySuspend(InodeId ino, SessionId session) const;  // it holds what useEvenIfStuck() wants
   const std::map<InodeId, SessionId>& suspended() const { return suspended_; }
   // The files that a live session has last released with writes left to replay. Only for warnings.
-  void sign(InodeId ino, SessionId session, uint64_t sequence, std::string waitsFor);
+  void sign(InodeId ino, SessionId session, uint64_t sequence, std::string waitsFor,
+            ChainId chain = {});
   void recallAnswered(InodeId ino, SessionId session, uint64_t sequence);
   bool claim(InodeId ino, SessionId session, uint64_t sequence, bool mayTake);
   // False: it is another's, or another grant's; the session is to be told by a recall. mayTake: what
@@ -147,6 +151,7 @@ class LeaseTable {
     uint64_t sentMs = 0;   // 0: not yet
     uint64_t lastSignMs = 0;
     std::string waitsFor;
+    ChainId waitsForChain = {};
   };
   struct Entry {
     SessionId holder;

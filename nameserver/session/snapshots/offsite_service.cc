@@ -180,6 +180,7 @@ void OffsiteService::addHealth(std::vector<HealthSentence>& sentences) {
   auto add = [&](auto& late, auto sentenceOf) {
     if (late.empty()) return;
     sentences.push_back(sentenceOf(late[0].first, late[0].second, all.now));
+    sentences.back().hide(late[0].first);
     if (late.size() > 1)
       sentences.back().what += " (and " + std::to_string(late.size() - 1) + " more)";
   };

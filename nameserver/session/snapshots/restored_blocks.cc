@@ -23,26 +23,15 @@ Task<void> RestoredBlocks::maskLost(uint64_t snapshot, capnp::List<schema::Row>:
   }
 }
 
-Task<Errno> RestoredBlocks::checkClone(schema::Command::Reader command) {
+Task<bool> RestoredBlocks::hasLost(uint64_t snapshot, std::vector<meta::IndexedRow> rows) {
   auto store = queries_.store();
-  if (store.history().leap == 0 || queries_.isAnswered(fromWire(command.getRequest())))
-    co_return Errno::OK;
-  auto clone = command.getDo().getClone();
-  InodeId from(clone.getFrom());
-  auto first = clone.getFromFirst();
-  std::vector<meta::IndexedRow> rows;
-  if (meta::SnapshotTree tree(store, clone.getSnapshot()); tree.contains(from)) {
-    if (auto file = tree.inode(from))
-      rows = tree.rows(*file, first, clone.getCount(), kRowsPerTrim);
-  } else if (store.inode(from) == nullptr) {
-    rows = meta::rowsIn(store, from, first, first + clone.getCount(), kRowsPerTrim);
-  }
+  if (store.history().leap == 0) co_return false;
   Ends ends;
   for (auto& [index, row] : rows) {
     if (store.fromBeforeLeap(row.block)) ends[row.block] = std::max(ends[row.block], row.end);
   }
-  auto lost = co_await findLost(clone.getSnapshot(), kj::mv(ends));
-  co_return lost.empty() ? Errno::OK : Errno::IO;
+  auto lost = co_await findLost(snapshot, kj::mv(ends));
+  co_return !lost.empty();
 }
 
 Task<std::set<BlockId>> RestoredBlocks::findLost(uint64_t snapshot, Ends ends) {

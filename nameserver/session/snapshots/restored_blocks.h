@@ -6,6 +6,7 @@
 // Both calls throw OVERLOADED while the stores cannot tell, and the client repeats its request.
 
 #include "nameserver/cluster/store_blocks.h"
+#include "nameserver/meta/operations.h"
 
 #include <set>
 
@@ -19,8 +20,7 @@ class RestoredBlocks {
 
   Task<void> maskLost(uint64_t snapshot, capnp::List<schema::Row>::Builder rows);
   // Replaces each lost block by sequence number 0 of its chain, which no store has.
-  Task<Errno> checkClone(schema::Command::Reader command);
-  // IO: it would copy a lost block out of a snapshot or history.
+  Task<bool> hasLost(uint64_t snapshot, std::vector<meta::IndexedRow> rows);  // 0: of history
 
  private:
   using Ends = std::map<BlockId, uint32_t>;

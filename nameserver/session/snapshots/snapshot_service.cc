@@ -419,6 +419,7 @@ void SnapshotService::addHealth(std::vector<HealthSentence>& sentences) {
            (others == 0 ? "" : "; " + std::to_string(others) + " other schedules fail too"),
        "recent changes are in no snapshot; the newest snapshot stays", "it is retried every minute",
        "remove the cause, or end the schedule: `dfs snapshot schedule DIR --off`", 0});
+  sentences.back().hide(paths->front());
 }
 
 }  // namespace dfs

@@ -102,7 +102,7 @@ ends_with 8 'lowers redundancy' user_dfs 1002 policy set tree/db/logs --replicas
 ends_with 1 'on 11 hosts' user_dfs 1002 policy set tree --cold 8+3 --after 1d
 user_dfs 1002 policy set tree/db/logs --replicas default > /dev/null
 equal "$(policy_of tree/db/logs)" "0 ssd"
-ends_with 0 '2 files .* converted' user_dfs 1002 policy apply tree --yes
+ends_with 0 '1 file .* converted' user_dfs 1002 policy apply tree --yes
 chown 0 .
 
 say "a restricted machine"

@@ -1,5 +1,6 @@
 // F13: older metadata comes back with snapshots and history whose blocks have changed since.
 
+#include "fuse-client/vfs/integrity.h"
 #include "tests/sim/block_history.h"
 
 namespace dfs {
@@ -27,7 +28,8 @@ struct OlderMetadata : BlockHistory {
   }
   void expectLost(InodeId ino) {
     EXPECT_TRUE(contents(ino) == "io");
-    EXPECT_TRUE(*get(vfs(1).past().isDamaged(ino)));
+    EXPECT_EQ(*get(vfs(1).integrity().check(ino, IntegrityChecks::Depth::KNOWN_LOSSES)),
+              Integrity::ROLLED_BACK);
     EXPECT_EQ(cloneOf(ino), Errno::IO);
   }
 

@@ -17,7 +17,7 @@ std::vector<PathChange> pathChanges(TreeUser& user, const DiffScope& scope) {
     all.push_back(kj::mv(change));
     return kj::READY_NOW;
   };
-  EXPECT_EQ(user.end(listPathChanges(user.vfs, scope, add)), Errno::OK);
+  EXPECT_EQ(user.end(listPathChanges(user.host, scope, add)), Errno::OK);
   return all;
 }
 

@@ -401,7 +401,8 @@ TEST(MirrorHistories, E9VerifyFindsWhatAnUpdateHasMissed) {
     for (auto name : {"gone", "two"}) c.get(faulty.user.vfs.unlink(top, name, {}));
     for (auto name : {"copy/bytes", "copy/extra"}) faulty.user.write(name, 0, "new");
     auto identity = faulty.user.end(faulty.copy.lastCopy())->identity;
-    ASSERT_TRUE(c.done(60'000, faulty.copy.commit({.identity = identity})));
+    MirrorGaps noGaps;
+    ASSERT_TRUE(c.done(60'000, faulty.copy.commit({.identity = identity}, noGaps)));
     faulty.exit();
   }
   EXPECT_EQ(c.verify(), 5U);

@@ -2,6 +2,7 @@
 // Fixtures that build one object of the session layer on the layers below it, without Sessions and
 // its background work. A test derives from a layer, adds its object, and declares a Rig of that.
 
+#include "nameserver/session/calls/integrity_service.h"
 #include "tests/support/nameserver/test_sessions.h"
 
 namespace dfs::sessions_test {
@@ -113,6 +114,8 @@ struct GrantLayer : LeaseLayer {
   QuotaLedger ledger{env.clock, queries, table, pins};
   QuotaAdmission quotas{env, queries, barrier, ledger};
   RestoredBlocks restoredBlocks{env, queries, cluster};
+  DamageAudit damage{env, kv, cluster};
+  IntegrityService integrity{env, queries, cluster, damage, restoredBlocks};
   LeaseGrants grants{queries, stamper, table, leases, caches, barrier, quotas};
 };
 

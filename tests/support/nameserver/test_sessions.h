@@ -243,7 +243,7 @@ struct World : Backend {
     endTerm();
     ColdSelector::Leases leases{[this](InodeId file) { return sessions->isLeased(file); },
                                 [this](InodeId file) { sessions->askBack(file); }};
-    surveys = kj::heap<BlockSurveys>(process->env, queries, cluster, kj::mv(leases));
+    surveys = kj::heap<BlockSurveys>(process->env, kv, queries, cluster, kj::mv(leases));
     sessions = kj::heap<Sessions>(process->env, queries, replicator, cluster, *surveys);
     background = kj::heap<BackgroundWork>(process->env.clock, sessions->upkeep(), surveys->oldData);
   }

@@ -39,6 +39,10 @@ Refusal refusalOf(Errno err) {
       return {507, "this would exceed the directory's quota; delete files, or have it raised"};
     case Errno::NOT_SUP:
       return {501, "the cluster is too old for this; see `dfs upgrade status`"};
+    case Errno::CORRUPT:
+      return {409, "the data of this file is lost, so nothing was replaced by it"};
+    case Errno::NO_BLOCK:
+      return {503, "the data of this file is on a store that is down; try again later"};
     case Errno::IO:
       return {503,
               "the cluster does not answer, or cannot reach the data; try again. `dfs status` says "

@@ -62,8 +62,23 @@ void hideAddresses(std::string& text) {
   }
 }
 
+void hideConfidential(std::string& text, const Json& parts) {
+  for (auto& part : parts) {
+    if (!part.is_string() || part.get_ref<const std::string&>().empty()) continue;
+    auto& hidden = part.get_ref<const std::string&>();
+    if (auto at = text.find(hidden); at != text.npos) text.replace(at, hidden.size(), "...");
+  }
+}
+
+void hideUnmarked(std::string& text) {
+  // A leader before 0.12.0 marks nothing as confidential.
+  auto path = std::min(text.find(" /"), text.find(":/"));
+  if (path != text.npos) text = text.substr(0, path) + " ...";
+  hideAddresses(text);
+}
+
 void hidePaths(Json& sentence) {
-  // These name files and mount points, or quote the error of a server's disk after a colon.
+  // These name clients or backups, which only administrators may see.
   std::string code = sentence.value("code", ""), what = sentence.value("what", "");
   if (code == "RECALL_WAITING") what = "a client has not released a file lease";
   if (code == "SESSION_SILENT") what = "a client is unreachable";
@@ -73,12 +88,12 @@ void hidePaths(Json& sentence) {
   if (code == "MIRROR_BEHIND") what = "a mirror has missed several updates";
   if (code == "BACKUP_OVERDUE") what = "the backup of a directory is overdue";
   sentence["what"] = what;
+  auto confidential = sentence.value("confidential", Json::array());
+  sentence = only(sentence, {"code", "critical", "what", "effect", "since", "doing", "advice"});
   for (auto& part : sentence) {
     if (!part.is_string()) continue;
-    auto& text = part.get_ref<std::string&>();
-    auto path = std::min(text.find(" /"), text.find(":/"));
-    if (path != text.npos) text = text.substr(0, path) + " ...";
-    hideAddresses(text);
+    hideConfidential(part.get_ref<std::string&>(), confidential);
+    hideUnmarked(part.get_ref<std::string&>());
   }
 }
 

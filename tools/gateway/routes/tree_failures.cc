@@ -1,6 +1,7 @@
 #include "tools/gateway/routes/tree_failures.h"
 
 #include "common/text/split.h"
+#include "fuse-client/paths/loss_check.h"
 #include "fuse-client/paths/version_reader.h"
 #include "tools/gateway/routes/dav.h"
 
@@ -10,7 +11,9 @@ void TreeFailures::failed(const std::string& path, Errno err) {
   constexpr size_t kMembersMax = 1000;
   if (path.empty()) return;
   if (members_.size() > kMembersMax) members_.pop_back();
-  auto& top = err == Errno::ACCESS || err == kFileChanged ? source_ : target_;
+  bool isOfSource =
+      err == Errno::ACCESS || err == kFileChanged || err == kDataLost || err == kDataUnavailable;
+  auto& top = isOfSource ? source_ : target_;
   members_.push_back({joined(top, split(path, '/')), err});
 }
 

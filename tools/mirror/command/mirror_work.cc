@@ -8,6 +8,7 @@
 #include "tools/admin/confirmation.h"
 #include "tools/files/diff.h"
 #include "tools/mirror/verification.h"
+#include "tools/transfer/first_use.h"
 
 #include <filesystem>
 
@@ -30,6 +31,19 @@ const char* activityOf(const MirrorInfo& mirror) {
   if (mirror.demoted) return "demoted";
   if (mirror.updating) return mirror.receiver ? "updating" : "interrupted";
   return mirror.error.empty() ? "idle" : "failed";
+}
+
+const char* gapText(GapKind kind) {
+  switch (kind) {
+    case GapKind::OUTDATED:
+      return "the source cannot read its data; the mirror keeps its previous copy";
+    case GapKind::MISSING:
+      return "its data is lost or unreadable at the source, and the mirror has no copy of it";
+    case GapKind::UNAVAILABLE:
+      return "its data is on a store that is down";
+    default:
+      return "its data is lost";
+  }
 }
 
 std::string settingsText(const MirrorInfo& mirror) {
@@ -133,7 +147,9 @@ Task<void> MirrorWork::seal(MirrorState state) {
   record.demoted = state == MirrorState::DEMOTED;
   if (record.demoted) usual = formerSettings(snapshots).value_or(usual);
   applySettings(withOptions(usual), record);
+  auto firstUse = co_await FirstUse::begin(job_.remote(), Feature::MIRRORS, options_.yes);
   auto evicted = co_await copy_->add(record);
+  co_await firstUse.end();
   for (const auto& session : evicted) {
     job_.progress().say("warning: evicted the session of " + session +
                         ", which did not answer. What it had not saved is in no copy; when it "
@@ -180,6 +196,7 @@ Task<void> MirrorWork::runRounds(RoundOptions options) {
       hasAskedToStart_ |= round.hasAskedToStart();
     });
     auto result = co_await round.run();
+    gaps_ = round.gaps();
     if (result != RoundResult::BLOCKED && !round.hasResumed()) co_return;
     options.newSource.reset();
     options.full |= result == RoundResult::BLOCKED;
@@ -195,8 +212,10 @@ Task<void> MirrorWork::update(RoundOptions options) {
     co_return;
   }
   auto last = co_await copy_->lastCopy();
-  co_await report("is up to date as " + last.value().name + "; received " +
+  auto exceptions = gaps_.empty() ? "" : ", except for " + counted(gaps_.size(), "file", "files");
+  co_await report("is up to date as " + last.value().name + exceptions + "; received " +
                   sizeText(static_cast<double>(bytesReceived())));
+  reportGaps(gaps_);
 }
 
 Task<void> MirrorWork::report(std::string line) {
@@ -233,12 +252,18 @@ Task<void> MirrorWork::warnIfRestored() {
       "lost data");
 }
 
-void MirrorWork::failIfLeftOut() {
-  auto& paths = copy_->leftOut();
-  if (paths.empty()) return;
-  for (auto& path : paths) differs(operand_.below(path).given, "its data is lost");
-  failCommand(kExitPartial,
-              operand_.given + " lacks " + entriesText(paths.size()) + " of its last copy");
+void MirrorWork::reportGaps(const MirrorGaps& gaps) {
+  for (auto& gap : gaps)
+    job_.failed(kExitPartial, operand_.below(gap.path).given + ": " + gapText(gap.kind));
+}
+
+Task<void> MirrorWork::refuseGaps() {
+  auto gaps = co_await copy_->gapsInLastCopy();
+  if (gaps.empty()) co_return;
+  for (auto& gap : gaps) differs(operand_.below(gap.path).given, gapText(gap.kind));
+  failCommand(kExitUnsafe, "nothing was promoted: the mirror lacks the source's data of " +
+                               counted(gaps.size(), "file", "files") +
+                               ". Start the stores that are down, or promote it without --planned");
 }
 
 // --- verbs ---
@@ -398,7 +423,7 @@ Task<MirrorTransition> MirrorWork::askBeforePromotion(MirrorRequest request) {
 
 Task<std::string> MirrorWork::describePromoted(MirrorAction action) {
   auto& record = copy_->record();
-  if (action == MirrorAction::UPDATE_AND_UNSEAL)
+  if (action == MirrorAction::UPDATE_AND_UNSEAL && copy_->gapsLeft().empty())
     co_return "is writable, and has all that the source had";
   if (std::exchange(record.demoted, false)) co_return "is writable again";
   if (record.knowsDataTime(copy_->now())) {
@@ -413,6 +438,7 @@ Task<void> MirrorWork::promote() {
   auto request = options_.planned ? MirrorRequest::PROMOTE_PLANNED : MirrorRequest::PROMOTE;
   auto step = co_await takeOver(request);
   if (step.action == MirrorAction::ASK_SOURCE) step = co_await askBeforePromotion(request);
+  if (options_.planned && step.action == MirrorAction::UPDATE_AND_UNSEAL) co_await refuseGaps();
   if (step.remark != nullptr) job_.progress().say(step.remark);
   auto wayBack = co_await copy_->promote();
   switchTimer(false);
@@ -423,7 +449,7 @@ Task<void> MirrorWork::promote() {
     job_.progress().say("the snapshot " + wayBack->name +
                         " is held for the way back; release it if the source is gone for good");
   }
-  failIfLeftOut();
+  reportGaps(copy_->gapsLeft());
 }
 
 Task<void> MirrorWork::demote() {
@@ -464,7 +490,7 @@ Task<void> MirrorWork::remove() {
   co_await report("is an ordinary directory now; its contents and snapshots stay");
   co_await warnIfRestored();
   co_await releaseAtSource();
-  failIfLeftOut();
+  reportGaps(copy_->gapsLeft());
 }
 
 Task<void> MirrorWork::releaseAtSource() {

@@ -65,7 +65,8 @@ class MirrorWork final : private MirrorObserver {
   Task<void> report(std::string line);
   Task<std::string> describePromoted(MirrorAction action);
   Task<void> warnIfRestored();
-  void failIfLeftOut();
+  void reportGaps(const MirrorGaps& gaps);  // the command then exits with 3
+  Task<void> refuseGaps();
   void switchTimer(bool on);
 
   Job& job_;
@@ -76,6 +77,7 @@ class MirrorWork final : private MirrorObserver {
   std::optional<SshConnection> connection_;
   uint64_t earlierBytes_ = 0;  // received on the connections before it
   MirrorTransition answered_;  // by the last round
+  MirrorGaps gaps_;            // likewise
   bool hasAskedToStart_ = false, isAccepted_ = false;
   bool startsTimer_ = false;  // once it is accepted
 };

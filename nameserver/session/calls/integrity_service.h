@@ -1,0 +1,55 @@
+#pragma once
+// The one test of whether a file is whole (J10): it compares the file's rows with what the serving
+// members of their chains can read. No data is read.
+//
+// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
+
+#include "nameserver/blocks/damage_audit.h"
+#include "nameserver/session/base/tree_requests.h"
+#include "nameserver/session/snapshots/restored_blocks.h"
+
+namespace dfs {
+
+class IntegrityService {
+ public:
+  using Rpc = schema::Session;
+
+  IntegrityService(Env& env, Queries& queries, StoreAccess& cluster, DamageAudit& audit,
+                   RestoredBlocks& restored)
+      : env_(env), queries_(queries), cluster_(cluster), audit_(audit), restored_(restored) {}
+  KJ_DISALLOW_COPY(IntegrityService);
+
+  Task<Errno> serve(TreeClient client, Rpc::CheckFileParams::Reader params,
+                    Rpc::CheckFileResults::Builder results);
+  // Throws OVERLOADED while the stores cannot tell although none is down; the client asks again.
+  Task<Errno> serve(TreeClient client, Rpc::SuspectsLossParams::Reader params,
+                    Rpc::SuspectsLossResults::Builder results);
+
+  Task<Errno> checkClone(schema::Command::Reader command);
+  // IO: it would copy a block that is known to be lost.
+
+ private:
+  struct RowRange {
+    InodeId file;
+    uint64_t snapshot, first, count;
+  };
+  using Rows = std::vector<meta::IndexedRow>;
+  struct ChainFindings {
+    Rows unreadable;
+    std::optional<Rpc::Integrity> verdict;  // on these; none: ask again
+  };
+
+  Rows rowsOf(const RowRange& range);
+  bool suspects(ChainId chain);
+  Task<std::optional<Rpc::Integrity>> check(RowRange range, Rows rows, bool suspectedOnly);
+  Task<ChainFindings> askChain(ChainId id, Rows rows);
+  bool hasStoreDown(const ChainInfo& chain);
+
+  Env& env_;
+  Queries& queries_;
+  StoreAccess& cluster_;
+  DamageAudit& audit_;
+  RestoredBlocks& restored_;
+};
+
+}  // namespace dfs

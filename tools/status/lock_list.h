@@ -1,0 +1,32 @@
+#pragma once
+// File locks as Admin.locks lists them, for `dfs locks` and the gateway.
+//
+// Thread: any; values only.
+
+#include "tools/status/load_text.h"
+
+#include <rpc-schema/admin.capnp.h>
+
+namespace dfs {
+
+struct ListedLock {
+  uint64_t ino;
+  std::string path;  // empty: the file was removed
+  std::string host, mount;
+  int64_t pid;
+  std::string call, kind;
+  uint64_t start;
+  std::optional<uint64_t> end;  // none: to the end of the file, however far
+  bool waiting;
+  std::string since;
+  std::optional<uint32_t> uid;  // none: its mount or the name server is too old to tell
+  uint64_t session, owner;
+};
+
+std::vector<ListedLock> listedLocks(
+    capnp::List<schema::Admin::Lock>::Reader locks);  // of one answer
+std::string lockRangeText(const ListedLock& lock);    // "all", "0-99"
+std::string locksJson(const std::vector<ListedLock>& locks, const UserNamer& nameOfUser,
+                      bool more = false);  // one line. more: these are not all
+
+}  // namespace dfs
