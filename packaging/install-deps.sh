@@ -27,14 +27,14 @@ case ${1:-} in
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs xfsprogs zstd clang-tidy flake8 mypy shellcheck)
     packages+=(ccache libclang-dev llvm-dev) # for the dev preset, and for the plugin of tests/lint.sh
-    packages+=(litmus davfs2 rclone haproxy openssl bash-completion zsh fish patchelf restic openssh-server openssh-client)
+    packages+=(litmus davfs2 rclone haproxy nginx-light openssl bash-completion zsh fish patchelf restic openssh-server openssh-client)
     if [ "$1" = --long ] || ! command -v busybox > /dev/null; then packages+=(busybox-static); fi # it replaces the package busybox
     packages+=(python3-kubernetes python3-yaml "${for_csi[@]}" python3-grpcio python3-protobuf)
     command -v kubectl > /dev/null || packages+=(kubectl)
     [ "$1" = --tests ] || packages+=(mmdebstrap podman podman-compose runc netavark aardvark-dns iptables nftables)
     command -v promtool > /dev/null || packages+=(promtool)
     packages+=(chromium chromium-driver python3-selenium unzip libnss-sss)
-    [ "$1" = --tests ] || packages+=(qemu-system-x86 kmod systemd samba samba-vfs-modules smbclient)
+    [ "$1" = --tests ] || packages+=(qemu-system-x86 kmod systemd samba samba-vfs-modules smbclient faketime)
     ;;
   *)
     echo "usage: install-deps.sh [--tests|--long|--package|--csi|--archive]" >&2
@@ -107,8 +107,8 @@ case " ${missing[*]} " in
     done
     ;;
 esac
-for p in haproxy prometheus; do # likewise
-  [[ " ${missing[*]} " == *" $p "* ]] || continue
+for p in haproxy nginx prometheus; do # likewise
+  [[ " ${missing[*]} " == *" $p"?(-light)" "* ]] || continue
   mkdir -p /etc/systemd/system
   [ -e "/etc/systemd/system/$p.service" ] || ln -sfn /dev/null "/etc/systemd/system/$p.service"
 done

@@ -55,7 +55,8 @@ gateways can therefore run behind a load balancer, without sticky sessions. SIGT
 	unusable, the log says why and the old ones stay in use. SIGHUP never stops the gateway.
 
 *--proxy* _IP_
-	A proxy that terminates TLS for this gateway. It must forward URLs and the Host header unchanged. May be repeated.
+	A proxy that terminates TLS for this gateway. It must forward URLs and the Host header unchanged, and should use HTTP/1.1. Its
+	X-Forwarded-For appears in the audit lines of failed logins. May be repeated.
 
 *--anonymous* _USER_
 	Serve requests without a token as this user, or as _UID_:_GID_; never as root. An empty Bearer token, which Office sends, counts as
@@ -151,7 +152,8 @@ MKCOL, DELETE, MOVE, COPY, PROPFIND, PROPPATCH, LOCK, UNLOCK
 	time.
 
 GET /path?at=_TIME_, GET /file?versions, GET /dir/?deleted
-	History. _TIME_ is like 2026-01-31T12:00Z, or an age like 2h. The two lists have at most 5000 entries. Tokens created
+	History. _TIME_ is like 2026-01-31T12:00Z, or an age like 2h, 2w or yesterday. The two lists have at most 5000 entries. As JSON,
+	?deleted has the directory's own entries; its page also has those below. Tokens created
 	with *--no-history*, and visitors without *--anonymous-history*, get 403 for these requests and for ?restore, and 404
 	for .snap/_TIME_. A version that was moved has its new path (movedTo in JSON), if that is inside the token's directory and
 	the user may list it.
@@ -163,7 +165,7 @@ GET /dir/?snapshots, GET /dir/.snap/_NAME_/path, GET /path?at=_NAME_
 	List the snapshots that contain the directory, as JSON or a page, and read one. Of two with the same name, ?at= takes that of the nearer
 	directory; ?at-hex= takes the name in hexadecimal.
 	POST with ?restore to either form copies the path back, and removes nothing. All snapshot requests need access to history.
-	If a restore cannot bring back a quota or a schedule, the header DFS-Warning says so, percent-encoded.
+	If a restore cannot bring back a quota, a schedule or an owner, the header DFS-Warning says so, percent-encoded.
 	The list includes the user's snapshots of deleted directories below; ?at= and ?remove-snapshot take their former paths.
 
 POST /dir/?create-snapshot=_NAME_, POST /dir/?remove-snapshot=_NAME_
@@ -212,6 +214,9 @@ These need a token from *dfs token create --admin*. They, and ?quotas, then reac
 GET /.dfs/load[?by=program|user|machine], GET /.dfs/limits
 	The load and the limits, as JSON or a page.
 
+GET /.dfs/locks
+	Up to 1000 file locks, as a page or as the JSON of *dfs locks*.
+
 POST /.dfs/limits
 	Replace the limit of the field user or machine with the rates ops, read and write. It expires after the field for, if given. A lone
 	ops=none removes it. The field machine-hex takes a machine's name in hexadecimal.
@@ -221,6 +226,7 @@ GET /dir/?settings
 
 POST /dir/?set-quota
 	Set bytes (like 10G), inodes or both; with each=yes, for each subdirectory. An omitted limit is kept, and none removes one.
+	A small number without a unit is taken as bytes, with a DFS-Warning.
 	Gateways serialize these requests, but a *dfs quota set* of the other limit at the same moment can undo one, or be undone.
 
 POST /dir/?set-schedule

@@ -14,6 +14,8 @@ constexpr uint64_t kAwayAfterMs = 3'000;
 constexpr uint64_t kStatusMs = 5'000;
 constexpr uint64_t kElectionMs = 1'500;  // then any member tells why there is no leader
 
+constexpr auto kJsonOfAnswer = [](auto&& answer) { return std::string(answer.getJson().cStr()); };
+
 [[noreturn]] void refuseAway() {
   refuse(503, "the cluster's name server does not answer; try again. `dfs status` says more");
 }
@@ -58,31 +60,49 @@ Task<void> ClusterWatch::whenReady() {
   }
 }
 
-Task<std::string> ClusterWatch::status() {
-  return ask(Report::STATUS);
-}
-
-Task<std::string> ClusterWatch::load() {
-  return ask(Report::LOAD);
-}
-
-Task<std::string> ClusterWatch::ask(Report report) {
-  auto asked = kj::Promise<capnp::Capability::Client>(admin_.reach(kElectionMs))
-                   .then([report](capnp::Capability::Client door) {
-                     auto admin = door.castAs<schema::NameDoor>().adminRequest().send().getAdmin();
-                     auto text = [](auto&& answer) { return std::string(answer.getJson().cStr()); };
-                     return report == Report::LOAD
-                                ? admin.loadRequest().send().then(kj::mv(text))
-                                : admin.statusRequest().send().then(kj::mv(text));
-                   });
+template <typename T>
+Task<T> ClusterWatch::ask(kj::Function<kj::Promise<T>(schema::Admin::Client)> question,
+                          const char* subject) {
+  auto asked =
+      kj::Promise<capnp::Capability::Client>(admin_.reach(kElectionMs))
+          .then([&question](capnp::Capability::Client door) {
+            return question(door.castAs<schema::NameDoor>().adminRequest().send().getAdmin());
+          });
   auto answer = co_await attempt(withTimeout(env_, kStatusMs, kj::mv(asked)));
-  KJ_IF_MAYBE(json, answer.value) co_return kj::mv(*json);
+  KJ_IF_MAYBE(value, answer.value) co_return kj::mv(*value);
   KJ_IF_MAYBE(e, answer.failure) {
-    if (report == Report::LOAD && e->getType() == kj::Exception::Type::UNIMPLEMENTED)
-      refuse(409, "the name servers are too old to report load; upgrade them");
+    if (e->getType() == kj::Exception::Type::UNIMPLEMENTED)
+      refuse(409,
+             std::string("the name servers are too old to report ") + subject + "; upgrade them");
   }
   admin_.disconnect();
   refuseAway();
+}
+
+Task<std::string> ClusterWatch::status() {
+  auto question = [](schema::Admin::Client admin) {
+    return admin.statusRequest().send().then(kJsonOfAnswer);
+  };
+  return ask<std::string>(kj::mv(question), "their status");
+}
+
+Task<std::string> ClusterWatch::load() {
+  auto question = [](schema::Admin::Client admin) {
+    return admin.loadRequest().send().then(kJsonOfAnswer);
+  };
+  return ask<std::string>(kj::mv(question), "load");
+}
+
+Task<ClusterWatch::LockPage> ClusterWatch::locks(uint64_t aboveIno) {
+  auto question = [aboveIno](schema::Admin::Client admin) {
+    auto request = admin.locksRequest();
+    request.setAbove(aboveIno);
+    return request.send().then([](auto&& answer) {
+      return LockPage{listedLocks(answer.getLocks()),
+                      answer.getAtEnd() || answer.getLocks().size() == 0};
+    });
+  };
+  return ask<LockPage>(kj::mv(question), "locks");
 }
 
 Task<void> ClusterWatch::sampleTraffic() {

@@ -8,13 +8,14 @@
 #include "common/cluster/leader_link.h"
 #include "fuse-client/vfs/vfs.h"
 #include "tools/gateway/traffic_history.h"
+#include "tools/status/lock_list.h"
 
 namespace dfs::gateway {
 
 class ClusterWatch {
  public:
-  ClusterWatch(Env& env, Vfs& vfs, const std::vector<std::string>& nameservers,
-               uint64_t patienceMs, GroupMemory memory = {});
+  ClusterWatch(Env& env, Vfs& vfs, const std::vector<std::string>& nameservers, uint64_t patienceMs,
+               GroupMemory memory = {});
 
   Task<void> run();  // attaches, then asks each second for ever. Throws if the cluster refuses
   bool attached() const { return attached_; }
@@ -23,12 +24,17 @@ class ClusterWatch {
   // Refuses (503) once the name server has been away for longer than the patience.
   Task<std::string> status();  // of Admin.status; refuses (503) within seconds
   Task<std::string> load();    // of Admin.load, likewise
-  Task<void> sampleTraffic();  // for ever
+  struct LockPage {
+    std::vector<ListedLock> locks;
+    bool isLast = false;
+  };
+  Task<LockPage> locks(uint64_t aboveIno);  // of Admin.locks, likewise
+  Task<void> sampleTraffic();               // for ever
   std::vector<page::TrafficSample> traffic() const { return traffic_.samples(env_.clock.bootMs()); }
 
  private:
-  enum class Report { STATUS, LOAD };
-  Task<std::string> ask(Report report);
+  template <typename T>
+  Task<T> ask(kj::Function<kj::Promise<T>(schema::Admin::Client)> question, const char* subject);
 
   Env& env_;
   Vfs& vfs_;

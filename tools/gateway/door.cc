@@ -116,6 +116,17 @@ void admitLoginRequest(const Request& request, const Door& door) {
   refuseCleartext(request, door);
 }
 
+std::string clientOf(const Request& request, const Door& door) {
+  constexpr size_t kAddressBytesMax = 64;
+  auto peer = request.peer.empty() ? "the Unix socket" : request.peer;
+  auto hops = request.fields["x-forwarded-for"];
+  bool isProxy = request.peer.empty() || std::ranges::count(door.proxies, request.peer) != 0;
+  if (!isProxy || hops.empty()) return peer;
+  // Only the last one was written by the proxy.
+  auto last = trimmed(hops.substr(hops.rfind(',') + 1)).substr(0, kAddressBytesMax);
+  return std::string(last) + " through " + peer;
+}
+
 std::string secretOf(const Request& request, const Door& door) {
   refuseForeignChange(request);
   // Microsoft Office sends a Bearer without a token, to learn how it might log in.

@@ -18,6 +18,9 @@ bool onlyReads(std::string_view method);
 
 std::string tokenOf(const Request& request);  // the Bearer token or the Basic password, unchecked
 
+std::string clientOf(const Request& request, const Door& door);
+// For the log: the peer, and whom a proxy says that it has forwarded the request for.
+
 bool isNavigation(const Request& request);  // a browser will show the answer
 bool needsBasic(const Request& request);    // it asks for that, or for what the status token guards
 bool usesLoginForm(const Request& request);

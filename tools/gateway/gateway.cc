@@ -3,6 +3,7 @@
 #include "common/base/clock_watch.h"
 #include "common/host/group_memory.h"
 #include "common/net/address.h"
+#include "common/net/audit_log.h"
 #include "common/net/trust.h"
 #include "common/program/config.h"
 #include "common/program/metrics.h"
@@ -64,6 +65,11 @@ Refusal refusalFor(const kj::Exception& failure) {
   KJ_LOG(ERROR, "a request failed", failure);
   if (failure.getType() != kj::Exception::Type::FAILED) return refusalOf(errnoOf(failure));
   return {500, "the gateway has failed; its log says more"};
+}
+
+bool offersToken(const Request& request) {
+  return !tokenOf(request).empty() ||
+         (request.method == "POST" && request.url.starts_with("/.dfs/login"));
 }
 
 void refuseOutdatedPage(const Request& request, const Target& target, const std::string& secret) {
@@ -141,6 +147,8 @@ class RunningGateway final : public Gateway {
     page::Context context;
     auto refused = [&](kj::Exception&& failure) {
       auto refusal = refusalFor(failure);
+      if (refusal.status == 401 && offersToken(request))
+        refusals_->refusal("a login from " + clientOf(request, door_), refusal.sentence);
       if (refusal.status == 401 && wantsHtml(request) && !needsBasic(request))
         return loginPrompt(request, refusal);
       return refusalResponse(request, context, refusal);
@@ -235,8 +243,12 @@ class RunningGateway final : public Gateway {
     auto at = snapNameAskedFor(target, env_.clock.wallTime());
     if (namesSnapshot(at) && identity.history) {
       auto found = co_await tree.findAt(pathOf(target.names), at);
-      if (found.err() == Errno::INVAL)
-        refuse(400, "there is no snapshot named " + at + " here; write a time as " + kTimeForms);
+      if (found.err() == Errno::INVAL) {
+        auto time = parseAgeInWords(at, env_.clock.wallTime());
+        if (!time)
+          refuse(400, "there is no snapshot named " + at + " here; write a time as " + kTimeForms);
+        at = exactTime(*time);
+      }
     }
     co_return kj::heap(Call{services_, request, kj::mv(target), kj::mv(identity), kj::mv(secret),
                             kj::mv(tree), kj::mv(at)});
@@ -339,6 +351,7 @@ class RunningGateway final : public Gateway {
                      options_.uploadLifeSec};
   std::map<unsigned, uint64_t> answers_;  // by status
   Histogram waits_;
+  kj::Own<AuditLog> refusals_ = kj::refcounted<AuditLog>(env_.clock);
   kj::Own<Server> server_;
 };
 

@@ -2,6 +2,7 @@
 
 #include "common/text/limit_text.h"
 #include "fuse-client/vfs/load_limits.h"
+#include "tools/gateway/page/locks.h"
 #include "tools/gateway/routes/json.h"
 
 namespace dfs::gateway {
@@ -21,6 +22,13 @@ Task<LimitListing> limitsInForce(Call& call, Caller caller) {
   co_return must(kj::mv(found));
 }
 
+Task<UserNamer> userNamer(Call& call, std::set<uint32_t> uids) {
+  auto users = co_await call.services.userNames.of(kj::mv(uids));
+  co_return UserNamer([users = kj::mv(users)](uint32_t uid) {
+    return users.contains(uid) ? users.at(uid) : std::to_string(uid);
+  });
+}
+
 Task<Response> getLoad(Call& call, ClusterWatch& cluster, Caller caller) {
   auto grouping = groupingAskedFor(call);
   auto json = co_await cluster.load();
@@ -30,16 +38,35 @@ Task<Response> getLoad(Call& call, ClusterWatch& cluster, Caller caller) {
   for (auto& row : load.rows) uids.insert(row.uid.value_or(kUnknownUid));
   for (auto& entry : limits.entries) uids.insert(entry.limit.uid);
   uids.erase(kUnknownUid);
-  auto users = co_await call.services.userNames.of(kj::mv(uids));
-  auto nameOfUser = [&](uint32_t uid) {
-    return users.contains(uid) ? users[uid] : std::to_string(uid);
-  };
+  auto nameOfUser = co_await userNamer(call, kj::mv(uids));
   if (wantsHtml(call.request))
     co_return Response(200, kHtmlType,
                        page::loadAndLimits(call.pageContext(), load, limits, nameOfUser));
   bool ofLimits = call.target.names.back() == "limits";
   co_return Response(200, kJsonType,
                      ofLimits ? jsonLimits(limits, nameOfUser) : loadJson(load, nameOfUser));
+}
+
+Task<Response> getLocks(Call& call, ClusterWatch& cluster) {
+  constexpr size_t kLocksShown = 1000;
+  std::vector<ListedLock> locks;
+  std::set<uint32_t> uids;
+  ClusterWatch::LockPage some;
+  for (uint64_t above = 0; !some.isLast && locks.size() <= kLocksShown;) {
+    some = co_await cluster.locks(above);
+    for (auto& lock : some.locks) {
+      above = lock.ino;
+      if (lock.uid) uids.insert(*lock.uid);
+      locks.push_back(kj::mv(lock));
+    }
+  }
+  bool more = locks.size() > kLocksShown;
+  if (more) locks.resize(kLocksShown);
+  auto nameOfUser = co_await userNamer(call, kj::mv(uids));
+  if (wantsHtml(call.request))
+    co_return Response(200, kHtmlType,
+                       page::fileLocks(call.pageContext(), locks, nameOfUser, more));
+  co_return Response(200, kJsonType, locksJson(locks, nameOfUser, more) + "\n");
 }
 
 LoadCounts ratesIn(const Form& form) {
@@ -83,13 +110,16 @@ Task<Response> postLimit(Call& call, Caller caller) {
 }  // namespace
 
 bool isLoadRoute(const Names& names) {
-  return names == Names{kStateName, "load"} || names == Names{kStateName, "limits"};
+  return names == Names{kStateName, "load"} || names == Names{kStateName, "limits"} ||
+         names == Names{kStateName, "locks"};
 }
 
 Task<Response> answerLoadRoute(Call& call, ClusterWatch& cluster) {
   auto caller = call.administrator();
   auto& method = call.request.method;
-  if (method == "GET" || method == "HEAD") return getLoad(call, cluster, kj::mv(caller));
+  bool reads = method == "GET" || method == "HEAD";
+  if (reads && call.target.names.back() == "locks") return getLocks(call, cluster);
+  if (reads) return getLoad(call, cluster, kj::mv(caller));
   if (method != "POST" || call.target.names.back() != "limits")
     refuse(405, "use GET, or POST to /.dfs/limits");
   return postLimit(call, kj::mv(caller));

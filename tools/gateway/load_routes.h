@@ -1,5 +1,5 @@
 #pragma once
-// /.dfs/load and /.dfs/limits, for administrators' tokens.
+// /.dfs/load, /.dfs/limits and /.dfs/locks, for administrators' tokens.
 //
 // Thread: the loop's. The arguments outlive the promise. Errors: refusals.
 // REQUIRES: a POST is not from an identity that may only read.

@@ -95,6 +95,7 @@ holds /.dfs/limits '[.limits[].machine] == ["restricted"]'
 
 say "each form of the pages is bound to the token that it was made for"
 expect 204 '/home/?set-schedule' -d every=1d -d keep=1
+chown 1500 "$M1/home" # or its page has no form for uploads
 expect 303 /.dfs/login -d "token=$(ask token create 1500:1500 --admin)"
 later=$(field set-cookie | cut -d ';' -f 1)
 browser=(-d '' -H 'Sec-Fetch-Site: same-origin' -H 'Sec-Fetch-Mode: navigate' -H 'Sec-Fetch-Dest: document')
@@ -120,3 +121,19 @@ for bytes in 1G none; do
 done
 until_true 60 has '/home/bob/?settings' '.bytes.limit == 1048576' || fail "$(cat body)"
 expect 409 '/home/bob/?set-quota' -d bytes=none
+
+say "a quota without a unit"
+expect 204 '/home/?set-quota' -d bytes=100
+[[ $(field dfs-warning) = *no%20unit* ]] || fail "no warning"
+expect 204 '/home/?set-quota' -d bytes=100G
+same "$(field dfs-warning)" ''
+
+say "locks"
+TOKEN=$owner expect 403 /.dfs/locks
+holds /.dfs/locks '.locks == []'
+exec {lock}> "$M1/home/bob/<job>"
+flock "$lock"
+until_true 20 has /.dfs/locks '[.locks[].path] == ["/home/bob/<job>"]' || fail "$(cat body)"
+same "$(cat body)" "$(ask locks --json)"
+expect 200 /.dfs/locks -H 'Accept: text/html' && body_has '/home/bob/&lt;job&gt;'
+exec {lock}>&-

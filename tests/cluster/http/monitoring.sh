@@ -67,3 +67,18 @@ say "a store stops"
 exports 'dfs_nameserver_stores_down 0'
 dev kill store2
 until_true 20 exports 'dfs_nameserver_stores_down 1'
+
+if command -v prometheus > /dev/null; then
+  say "the dashboard without a leader"
+  figure() { # TITLE VALUE
+    has_data "($(jq -r --arg title "$1" '.panels[] | select(.title == $title).targets[0].expr | gsub("[$]job"; "dfs")' \
+      packaging/prometheus/grafana-dashboard.json)) == $2"
+  }
+  figure Leader 1
+  dev kill name1
+  dev kill name2
+  until_true 40 figure Leader 0 || fail "it does not say that there is no leader"
+  until_true 40 figure 'Name servers that answer' 1
+  jq -e 'all(.panels[] | select(.type == "stat").targets[]; .instant)' packaging/prometheus/grafana-dashboard.json > /dev/null ||
+    fail "a figure would keep its last value"
+fi

@@ -116,15 +116,49 @@ def logs_in_and_makes_a_folder(b):
 def uploads_and_downloads(b):
     big = local('survey.bin', os.urandom(5_000_001))
     local('photos/2026/a.jpg', b'picture')
+    os.utime(big, (10**9, 10**9))
     b.drop(big, LOCAL / 'photos', local(ODD, b'odd'), local('notes.txt', b'first'))
     b.shows('Uploaded 4 files')
     subprocess.run(['diff', '-r', LOCAL, FOLDER], check=True)
     assert b.names() == ['photos', ODD, 'notes.txt', 'survey.bin'], b.names()
+    assert (FOLDER / big.name).stat().st_mtime == 10**9
+    b.shows('nobody', '[data-name=photos] .owner')
     b.in_row(big.name, '[download]')
     b.until(lambda: (DOWNLOADS / big.name).exists() and (DOWNLOADS / big.name).read_bytes() == big.read_bytes())
     for _ in range(2):
         b.press('[data-sort=bytes] button')
     assert b.names()[1] == big.name
+
+
+def puts_the_files_first_on_a_phone(b):
+    b.refresh()
+    b.tell('Emulation.setDeviceMetricsOverride', width=360, height=740, deviceScaleFactor=1, mobile=True)
+    assert b.find('#listing').location['y'] < 300, b.find('#listing').location
+    assert not b.find('#find').is_displayed()
+    b.press('#more')
+    assert b.find('#find').is_displayed()
+    b.look('more')
+    b.refresh()
+
+
+def copies(b):
+    for name in ('notes (copy).txt', 'notes (copy 2).txt'):
+        b.in_row('notes.txt', '[data-do=copy]')
+        b.until(lambda: b.find('dialog .primary').is_enabled())
+        b.answer('Copy here')
+        b.shows(name, '#view')
+        assert (FOLDER / name).read_bytes() == b'first'
+    for name in ('notes (copy).txt', 'notes (copy 2).txt'):
+        (FOLDER / name).unlink()
+    b.refresh()
+    b.in_row('photos', 'input')
+    b.press('[data-do=copySelected]')
+    b.press('#folders button')
+    b.until(lambda: 'Projects' in b.find('#folders').text and b.find('dialog .primary').is_enabled())
+    b.answer('Copy here')
+    b.shows('Copied photos')
+    assert (FOLDER.parent / 'photos/2026/a.jpg').read_bytes() == b'picture'
+    b.refresh()
 
 
 def shows_progress_and_cancels(b):
@@ -220,10 +254,18 @@ def deletes_and_restores(b):
     assert (FOLDER / 'photos/2026/a.jpg').read_bytes() == b'picture'
 
 
+def finds_what_was_deleted_below(b):
+    (FOLDER / 'photos/2026/a.jpg').unlink()
+    b.get(URL + '/?deleted')
+    b.press('[aria-label="Restore Projects/photos/2026/a.jpg"]')
+    b.shows('Restored')
+    assert (FOLDER / 'photos/2026/a.jpg').read_bytes() == b'picture'
+
+
 def works_without_scripts(b):
     b.tell('Emulation.setScriptExecutionDisabled', value=True)
     b.get(URL + '/Projects/?deleted')
-    b.press('.restore button')
+    b.press('[aria-label="Restore <b>100%.txt"]')
     b.shows('<b>100%.txt', '#listing')
     assert not b.find('[data-do=folder]').is_displayed()
     b.in_row('photos', 'a')
@@ -322,9 +364,27 @@ def shows_usage_and_quotas(b):
     b.look('quotas')
 
 
+def offers_only_what_is_allowed(b):
+    def actions(name):
+        return [one.get_attribute('title') for one in b.find_elements(By.CSS_SELECTOR, f'[data-name={name}] .actions > *')]
+    theirs = FOLDER / 'theirs'
+    theirs.mkdir(0o755)
+    for name, mode in (('open', 0o644), ('private', 0o600), ('granted', 0o600), ('mine', 0o600)):
+        (theirs / name).touch(mode)
+    shutil.chown(theirs / 'mine', 'nobody')
+    subprocess.run(['setfacl', '-m', 'u:nobody:r', theirs / 'granted'], check=True)
+    reading = ['Download', 'Versions', 'Copy']
+    for mode, changing in ((0o755, []), (0o1777, ['Rename', 'Move', 'Delete'])):
+        theirs.chmod(mode)
+        b.get(URL + '/Projects/theirs/')
+        b.shows('root', '[data-name=open] .owner')
+        assert [actions(name) for name in ('open', 'private', 'granted', 'mine')] == [reading, [], reading, reading + changing]
+        assert bool(b.find_elements(By.CSS_SELECTOR, '[data-do=upload]')) == bool(changing)
+    b.look('rights')
+
+
 def says_what_is_wrong(b):
-    (FOLDER / 'theirs').mkdir(0o755)
-    b.get(URL + '/Projects/theirs/')
+    (FOLDER / 'theirs').chmod(0o755)  # after the page was loaded
     b.drop(LOCAL / 'plain.txt')
     b.shows('plain.txt was not uploaded', '#uploads')
     b.get(URL + '/Projects/none')
@@ -357,8 +417,9 @@ def run(*steps):
 
 
 if __name__ == '__main__':
-    run(logs_in_and_makes_a_folder, uploads_and_downloads, shows_progress_and_cancels, renames_odd_names,
-        renames_names_that_look_alike, dismisses_a_long_error_on_a_phone,
-        replaces_and_restores_a_version, deletes_and_restores, works_without_scripts, says_what_is_wrong,
+    run(logs_in_and_makes_a_folder, uploads_and_downloads, puts_the_files_first_on_a_phone, copies, shows_progress_and_cancels,
+        renames_odd_names, renames_names_that_look_alike, dismisses_a_long_error_on_a_phone,
+        replaces_and_restores_a_version, deletes_and_restores, finds_what_was_deleted_below, works_without_scripts,
+        offers_only_what_is_allowed, says_what_is_wrong,
         pages_through_a_large_folder, filters_and_selects, takes_and_browses_a_snapshot, shows_usage_and_quotas,
         tells_of_a_store_that_stops)

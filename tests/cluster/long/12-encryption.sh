@@ -35,6 +35,7 @@ cat > "$d/etc/boot-test" <<'T'
 . /etc/common
 systemd-sysusers dfs.conf
 check "three disks are encrypted" eval 'guide encrypt 1 && guide encrypt 2 && guide encrypt 3 > /data/recovery-key'
+check "they pass discards on" eval '[ "$(dmsetup table | grep -c allow_discards)" = 3 ]'
 check "a cluster starts on them" eval 'dfs init && guide add-store && has_second_store && healthy'
 echo confidential-contents > /mnt/dfs/confidential-name
 sync /mnt/dfs/confidential-name /mnt/dfs
@@ -43,7 +44,7 @@ rm /etc/cryptsetup-keys.d/dfs_store_b.key
 tar -c -f /data/etc.tar -C /etc dfs fstab crypttab cryptsetup-keys.d passwd group systemd/system/multi-user.target.wants
 systemctl poweroff
 T
-boot "three disks are encrypted" "a cluster starts on them" "the volumes hold plain text"
+boot "three disks are encrypted" "they pass discards on" "a cluster starts on them" "the volumes hold plain text"
 found=$(tar -c --sparse -C "$d" disk-{b,c,d} | grep -ac confidential-) || true
 [ "$found" = 0 ] || fail "a disk holds plain text"
 

@@ -1,7 +1,7 @@
 #!/bin/bash
 # The commands and settings of docs/replacing-nfs.md, as they stand there, do what it says, with Debian's Samba and NFS-Ganesha.
 . "$(dirname "$0")/../lib/machines.sh"
-for program in smbd smbclient ganesha.nfsd nfs-cat; do
+for program in smbd smbclient ganesha.nfsd nfs-cat faketime systemd-analyze; do
   PATH=$PATH:/usr/sbin command -v $program > /dev/null || skip "$program is not installed"
 done
 page=docs/replacing-nfs.md
@@ -37,6 +37,10 @@ say "projects"
 for command in '^install .*genome' '^setfacl' '^dfs quota set /mnt/dfs/projects'; do guide "$command"; done
 as ann 'umask 077; echo one > /mnt/dfs/projects/genome/f'
 as bob 'echo two >> /mnt/dfs/projects/genome/f'
+as ann 'cd /mnt/dfs/projects/genome; cp /etc/hosts copy'
+ends_with 2 denied as bob 'echo two >> /mnt/dfs/projects/genome/copy'
+as ann 'cd /mnt/dfs/projects/genome; chmod -R g+w copy'
+as bob 'cd /mnt/dfs/projects/genome; echo two >> copy && rm copy'
 ends_with 0 '1 inode  *ann' guide '^dfs du --by-user'
 
 say "scratch"
@@ -45,7 +49,9 @@ as bob 'cd /mnt/dfs/scratch; mkdir bob; echo old > bob/old; touch -d "40 days ag
 ends_with 5 '' as bob 'dfs snapshot create /mnt/dfs/scratch/bob mine'
 ends_with 5 enforced as bob 'dfs keep /mnt/dfs/scratch/bob --days 30'
 guide '^find'
-[ "$(on host1 'ls /mnt/dfs/scratch/bob')" = new ]
+[ "$(on host1 'ls /mnt/dfs/scratch/bob' | xargs)" = 'new old' ] || fail "the cleaner takes a file that has just arrived"
+on host1 "NO_FAKE_STAT=1 faketime '+32 days' $(documented $page '^find')"
+[ -z "$(on host1 'ls /mnt/dfs/scratch/bob')" ] || fail "the cleaner leaves old files"
 ends_with 0 ' 0 entries' guide '^dfs du --history'
 
 say "Samba"
@@ -71,11 +77,21 @@ ids=$(on host1 "echo uid=\$(id -u ann)\&gid=\$(id -g ann)")
 nfs() { on host2 "timeout 20 nfs-cat 'nfs://10.77.0.1/home/$1?version=4&$ids'"; }
 until_true 30 nfs ann/thesis || fail "NFS does not answer: $(tail "$ROOT/host1/log/ganesha.log")"
 ends_with 0 '^second' nfs ann/thesis
+as ann 'echo third >> /mnt/dfs/home/ann/thesis'
+ends_with 0 '^third' nfs ann/thesis # with a cached size, an append would overwrite this
+{ block systemd; printf '[Service]\nExecStart=/bin/true\n'; } > "$ROOT/export.service"
+if systemd-analyze verify "$ROOT/export.service" 2>&1 | grep -F export.service; then fail "systemd does not understand the drop-in"; fi
 if nfs bob/diary; then fail "ann reads bob's file"; fi
 
+say "a browser"
+ends_with 0 '^dfs_' guide '^dfs token create'
+
 say "a departing user"
+on host2 "$(on host1 'dfs invite client --path /home/bob' | grep '^dfs join') --key-only --name bob-laptop" > /dev/null
 on host1 "dfs token create bob /mnt/dfs/home/bob" > /dev/null
 ends_with 0 revoked guide '^dfs token revoke'
+guide '^dfs machine revoke'
+ends_with 0 'bob-laptop.*revoked' on host1 'dfs machine ls'
 guide '^rm -r'
 guide '^dfs trash purge'
 if on host1 "dfs trash ls /mnt/dfs/home" | grep bob; then fail "the trash still has the home"; fi

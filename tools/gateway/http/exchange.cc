@@ -60,12 +60,13 @@ void Exchange::checkHeader(std::string_view version) {
   auto info = MHD_get_connection_info(connection_, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
   if (info->header_size > kHeaderBytesMax) refuse(431, "a header may have 32 KiB at most");
   if (badField_) refuse(400, "a header field is malformed");
+  knowsChunks_ = version != MHD_HTTP_VERSION_1_0;
   auto& fields = request_.fields;
   if (fields.has("transfer-encoding")) {
     // As the library reads it, which does not trim it in every version.
     auto first = MHD_lookup_connection_value(connection_, MHD_HEADER_KIND, "Transfer-Encoding");
     bool chunked = lowered(first) == "chunked" && fields["transfer-encoding"] == first;
-    if (!chunked || fields.has("content-length") || version == MHD_HTTP_VERSION_1_0) {
+    if (!chunked || fields.has("content-length") || !knowsChunks_) {
       refuse(400, "send either Content-Length or, with HTTP/1.1, Transfer-Encoding: chunked");
     }
   } else {
@@ -84,6 +85,22 @@ void Exchange::resume() {
   if (!std::exchange(suspended_, false)) return;
   MHD_resume_connection(connection_);
   resumed_.wake();
+}
+
+void Exchange::setResetsOnClose(bool resets) {
+  resetsOnClose_ = resets;
+  linger option{resets ? 1 : 0, 0};
+  setsockopt(socketOf(connection_), SOL_SOCKET, SO_LINGER, &option, sizeof option);
+}
+
+void Exchange::cutOff() {
+  if (!resetsOnClose_) return;
+  // This resets a TCP connection at once. The library's shutdown() would end it in good order.
+  sockaddr nobody{AF_UNSPEC, {}};
+  if (connect(socketOf(connection_), &nobody, sizeof nobody) != 0 && request_.peer.empty()) {
+    KJ_LOG(WARNING, "a cut answer looks complete to this client; make the proxy use HTTP/1.1",
+           request_.url.c_str());
+  }
 }
 
 void Exchange::ended() {
@@ -179,6 +196,7 @@ MHD_Result Exchange::queueResponse() {
       return static_cast<Exchange*>(self)->give(into, room);
     };
     auto length = response_->length.value_or(MHD_SIZE_UNKNOWN);
+    if (!response_->length && !knowsChunks_ && request_.method != "HEAD") setResetsOnClose(true);
     made = MHD_create_response_from_callback(length, kSendBytes, reader, this, nullptr);
   }
   if (made == nullptr) return MHD_NO;
@@ -204,6 +222,8 @@ void Exchange::interrupt() {
 }
 
 ssize_t Exchange::give(char* into, size_t room) {
+  if (streamEnd_ == MHD_CONTENT_READER_END_OF_STREAM && resetsOnClose_) setResetsOnClose(false);
+  if (streamEnd_ == MHD_CONTENT_READER_END_WITH_ERROR) cutOff();
   if (streamEnd_ != 0) return streamEnd_;
   if (given_ == piece_.size()) {
     if (!suspended_) fetchPiece();

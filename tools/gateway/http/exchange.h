@@ -26,7 +26,8 @@ class Exchange final : public kj::Refcounted, private Input {
   void tick();                                          // each second
   void resume();
   bool isExpendable() const { return response_ && request_.slot.get() == nullptr; }
-  void ended();  // the connection is no longer this request's
+  void cutOff();  // before the library closes a connection whose response may be unfinished
+  void ended();   // the connection is no longer this request's
 
  private:
   enum class Stage { HEADER, BODY, COMPLETE };
@@ -41,6 +42,7 @@ class Exchange final : public kj::Refcounted, private Input {
   void interrupt();
   ssize_t give(char* into, size_t room);
   void fetchPiece();
+  void setResetsOnClose(bool resets);
 
   MHD_Connection* connection_;  // null once it has ended
   Signal& resumed_;
@@ -48,8 +50,10 @@ class Exchange final : public kj::Refcounted, private Input {
   Stage stage_ = Stage::HEADER;
   bool suspended_ = false;
   bool badField_ = false;
-  bool framed_ = false;     // it is certain where the body ends
-  unsigned waitedSec_ = 0;  // for the next bytes of the body; once answered, for its end
+  bool knowsChunks_ = true;     // not HTTP/1.0, where the close ends a body of unknown length
+  bool resetsOnClose_ = false;  // amid such a body; also if this process is killed
+  bool framed_ = false;         // it is certain where the body ends
+  unsigned waitedSec_ = 0;      // for the next bytes of the body; once answered, for its end
 
   kj::Own<kj::PromiseFulfiller<size_t>> reader_;
   kj::ArrayPtr<kj::byte> into_;

@@ -53,7 +53,9 @@ class LoopServer final : public Server {
     tasks_ = nullptr;
     observer_ = nullptr;
     for (auto& [connection, link] : links_) {
-      if (link.busy()) link.exchange->resume();  // or the library would not stop
+      if (!link.busy()) continue;
+      link.exchange->cutOff();
+      link.exchange->resume();  // or the library would not stop
     }
     MHD_stop_daemon(daemon_);
   }

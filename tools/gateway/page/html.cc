@@ -26,6 +26,7 @@ constexpr const char* kBegin = R"(<!doctype html>
 <path id="i-restore" d="M8 4L4 8l4 4M4 8h10a6 6 0 0 1 0 12H8"/>
 <path id="i-snapshot" d="M3 8h4l2-3h6l2 3h4v11H3zM12 10a3 3 0 1 0 0 6 3 3 0 0 0 0-6"/>
 <path id="i-move" d="M3 5h6l2 3h10v11H3zM8 13.5h8M13.5 11l2.5 2.5-2.5 2.5"/>
+<path id="i-copy" d="M9 8h11v13H9zM5 16H4V3h11v1"/>
 <path id="i-find" d="M10 4a6 6 0 1 0 0 12 6 6 0 0 0 0-12M14.5 14.5L20 20"/>
 <path id="i-settings" d="M4 7h16M4 17h16M9 4v6M15 14v6"/>
 </defs></svg>
@@ -228,6 +229,7 @@ Html pageBegin(const Context& context, const std::string& title, Section section
   if (context.seesStatus) tabs += tab("/.dfs/", "Status", section == Section::STATUS);
   if (context.administers) {
     tabs += tab("/.dfs/load", "Load", section == Section::LOAD);
+    tabs += tab("/.dfs/locks", "Locks", section == Section::LOCKS);
     tabs += tab("/?quotas", "Quotas", section == Section::QUOTAS);
   }
   if (context.login == Login::TOKEN || context.login == Login::COOKIE)

@@ -74,7 +74,7 @@ Html removalForm(const Context& context, const std::string& url, const Html& hid
 // Both are POSTed; with scripts, without leaving the page.
 Html settingsLink(const std::string& path);
 
-enum class Section { FILES, STATUS, LOAD, QUOTAS, TOKENS };
+enum class Section { FILES, STATUS, LOAD, LOCKS, QUOTAS, TOKENS };
 Html pageBegin(const Context& context, const std::string& title, Section section = Section::FILES);
 Html pageEnd();
 

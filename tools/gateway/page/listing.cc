@@ -16,9 +16,9 @@ constexpr const char* kChanges = R"(
 <button class="scripted" data-do="folder">{}New folder</button>)";
 
 constexpr const char* kWaysBack = R"(
-<a class="button" href="{}?snapshots">{}Snapshots</a>
-<a class="button" href="{}?deleted">{}Deleted files</a>
-<details><summary class="button">{}Go back in time</summary>
+<a class="button secondary" href="{}?snapshots">{}Snapshots</a>
+<a class="button secondary" href="{}?deleted">{}Deleted files</a>
+<details class="secondary"><summary class="button">{}Go back in time</summary>
 <form id="travel" class="card" action="{}"><label>Show this folder as it was at
 <input type="datetime-local" name="at" step="1" required></label>
 <button class="primary">Show</button></form></details>)";
@@ -26,7 +26,7 @@ constexpr const char* kWaysBack = R"(
 constexpr const char* kSelectionAndFilter = R"(<div class="bar">
 <form id="selection" {}><label class="scripted">
 <input type="checkbox" id="all" autocomplete="off"><span id="selected"></span></label>
-<button>Download<span class="plain">selected</span></button>{}</form>
+<span class="buttons"><button>Download<span class="plain">selected</span></button>{}</span></form>
 <form id="filter" role="search" action="{}">{}<input type="search" name="filter" value="{}"
 placeholder="Filter by name" aria-label="Filter by name" autocomplete="off">
 <button class="plain">Filter</button></form></div>)";
@@ -35,11 +35,15 @@ constexpr const char* kTableBegin = R"(
 <ul id="uploads" class="card" aria-label="Uploads"></ul>{}
 <div id="view">{}{}<table class="card files" id="listing"><thead><tr>
 <th scope="col" class="pick"><span class="unseen">Selected</span></th>{}{}{}
-<th scope="col"><span class="unseen">Actions</span></th></tr></thead><tbody>
+<th scope="col">Owner</th><th scope="col"><span class="unseen">Actions</span></th></tr></thead><tbody>
 )";
 
 bool offersChanges(const Context& context) {
   return context.writable && context.at.empty() && context.snapName.empty();
+}
+
+bool offersNewEntries(const Context& context) {
+  return offersChanges(context) && context.mayAddEntries;
 }
 
 std::string pageUrl(const Context& context, const Paging& paging) {
@@ -105,12 +109,15 @@ Html selectionAndFilter(const Context& context, const Paging& paging) {
   auto kept = hiddenField("sort", paging.sort);
   if (paging.descending) kept += hiddenField("order", "desc");
   if (!context.at.empty()) kept += hiddenField("at", context.at);
-  auto changes =
-      html(R"(<button type="button" class="scripted" data-do="moveSelected">Move</button>)"
-           R"(<button type="button" class="scripted" data-do="deleteSelected">Delete</button>)");
-  return html(kSelectionAndFilter, postTo(context, archiveUrl(context.path, context.at)),
-              offersChanges(context) ? changes : Html(), urlOf(context.path, true), kept,
-              paging.filter);
+  auto button = [](const char* action, const char* label) {
+    return html(R"(<button type="button" class="scripted" data-do="{}Selected">{}</button>)",
+                action, label);
+  };
+  auto changes = offersChanges(context) ? button("copy", "Copy") : Html();
+  if (offersNewEntries(context))
+    changes += html("{}{}", button("move", "Move"), button("delete", "Delete"));
+  return html(kSelectionAndFilter, postTo(context, archiveUrl(context.path, context.at)), changes,
+              urlOf(context.path, true), kept, paging.filter);
 }
 
 Html usageLine(const Context& context, const ListingPage& page) {
@@ -126,37 +133,51 @@ Html usageLine(const Context& context, const ListingPage& page) {
               counted(page.usage->inodes.used, "item", "items"), urlOf(context.path, true), limits);
 }
 
+Html readingActions(const Context& context, const Entry& entry, const std::string& path) {
+  if (!entry.may.read) return {};
+  if (entry.kind == Kind::DIRECTORY) return downloadLink(archiveUrl(path, context.at), entry.name);
+  if (entry.kind != Kind::FILE) return {};
+  auto actions = downloadLink(urlOf(path, false, context.at), entry.name);
+  if (context.seesHistory) {
+    actions += html(R"(<a class="icon" href="{}?versions" title="Versions" )"
+                    R"(aria-label="Versions of {}">{}</a>)",
+                    urlOf(path, false), entry.name, icon("clock"));
+  }
+  return actions;
+}
+
+Html changingActions(const Context& context, const Entry& entry, const std::string& path) {
+  bool isFolder = entry.kind == Kind::DIRECTORY;
+  if (!offersChanges(context)) {
+    // A folder that is still there is restored in place.
+    bool mayRestore = context.writable && entry.may.read && (context.mayAddEntries || isFolder);
+    return mayRestore ? restoreForm(context, path, context.at, entry.name, entry.kind) : Html();
+  }
+  Html actions;
+  if (isFolder && context.administers) actions += settingsLink(path);
+  if (entry.may.read && entry.kind != Kind::OTHER)
+    actions += actionButton("copy", "copy", "Copy", entry.name);
+  if (entry.may.rename) actions += actionButton("rename", "rename", "Rename", entry.name);
+  if (entry.may.move) actions += actionButton("move", "move", "Move", entry.name);
+  if (entry.may.rename) actions += actionButton("delete", "delete", "Delete", entry.name);
+  return actions;
+}
+
 }  // namespace
 
 std::string listingRow(const Context& context, const Entry& entry) {
   auto path = context.path + "/" + entry.name;
   auto url = urlOf(path, entry.kind == Kind::DIRECTORY, context.at);
-  Html actions;
-  if (entry.kind == Kind::FILE) actions += downloadLink(url, entry.name);
-  if (entry.kind == Kind::DIRECTORY)
-    actions += downloadLink(archiveUrl(path, context.at), entry.name);
-  if (entry.kind == Kind::FILE && context.seesHistory) {
-    actions += html(R"(<a class="icon" href="{}?versions" title="Versions" )"
-                    R"(aria-label="Versions of {}">{}</a>)",
-                    urlOf(path, false), entry.name, icon("clock"));
-  }
-  if (entry.kind == Kind::DIRECTORY && context.administers && offersChanges(context))
-    actions += settingsLink(path);
-  if (offersChanges(context)) {
-    actions += actionButton("rename", "rename", "Rename", entry.name);
-    actions += actionButton("move", "move", "Move", entry.name);
-    actions += actionButton("delete", "delete", "Delete", entry.name);
-  } else if (context.writable) {
-    actions += restoreForm(context, path, context.at, entry.name, entry.kind);
-  }
+  auto actions = readingActions(context, entry, path);
+  actions += changingActions(context, entry, path);
   auto exact =
       isShownExactly(entry.name) ? Html() : html(R"( data-editable="{}")", editable(entry.name));
   return html(R"(<tr data-name="{}"{} data-bytes="{}" data-modified="{}">{}{}{}<td>{}</td>)"
-              "<td class=\"actions\">{}</td></tr>\n",
+              "<td class=\"owner\">{}</td><td class=\"actions\">{}</td></tr>\n",
               escapeUrl(entry.name), exact, std::to_string(entry.bytes),
               std::to_string(entry.modified), checkBox(entry.name),
-              nameCell(entry, entry.kind == Kind::OTHER ? "" : url), sizeCell(entry),
-              moment(isoTime(entry.modified)), actions)
+              nameCell(entry, entry.kind == Kind::OTHER || !entry.may.read ? "" : url),
+              sizeCell(entry), moment(isoTime(entry.modified)), entry.owner, actions)
       .markup();
 }
 
@@ -165,13 +186,14 @@ std::string listingHead(const Context& context, const ListingPage& page) {
   auto out = pageBegin(context, context.path);
   out += html(R"(<h1 class="unseen">Files in {}</h1>{})", context.path, crumbs(context, true));
   out += pastBanner(context);
-  auto tools = offersChanges(context)
+  auto tools = offersNewEntries(context)
                    ? html(kChanges, postTo(context, here), icon("upload"), icon("folder"))
                    : Html();
+  tools += html(R"(<button id="more" class="scripted" aria-expanded="false">More…</button>)");
   tools +=
-      html(R"(<a class="button" id="find" href="{}{}find">{}Find</a>)",
+      html(R"(<a class="button secondary" id="find" href="{}{}find">{}Find</a>)",
            urlOf(context.path, true, context.at), context.at.empty() ? "?" : "&", icon("find"));
-  tools += html(R"(<a class="button" id="archive" href="{}">{}Download all</a>)",
+  tools += html(R"(<a class="button secondary" id="archive" href="{}">{}Download all</a>)",
                 archiveUrl(context.path, context.at), icon("download"));
   if (context.seesHistory)
     tools += html(kWaysBack, here, icon("snapshot"), here, icon("delete"), icon("clock"), here);
@@ -189,7 +211,7 @@ std::string listingFoot(const Context& context, const ListingPage& page) {
   auto hint =
       html(R"( <span class="scripted wide">Drop files or folders here to upload them.</span>)");
   return html(R"(</tbody></table>{}<p class="quiet">{}.{}</p></div>{})", pageLinks(context, page),
-              count, offersChanges(context) ? hint : Html(), pageEnd())
+              count, offersNewEntries(context) ? hint : Html(), pageEnd())
       .markup();
 }
 

@@ -18,10 +18,10 @@
 //   POST /path?restore                          out of the trash, or of the snapshot in the path
 // Scripts accept text/plain, take any 2xx for success and show the body of anything else.
 //   HEAD /file
-//   PUT /file                                   with If-None-Match: * first; 412 if it is there
+//   PUT /file                                   with X-OC-Mtime; If-None-Match: * first, 412 if it is there
 //   DELETE /path                                a directory with all that is in it
 //   MKCOL /dir/                                 405 if it is there
-//   MOVE /path                                  Destination, Overwrite: F; 412 if that is there
+//   MOVE /path, COPY /path                      Destination, Overwrite: F; 412 if that is there
 //   POST /path?restore, with and without at
 //   POST /dir/?create-snapshot=NAME, POST /dir/?remove-snapshot=NAME
 
@@ -42,19 +42,20 @@ inline constexpr const char* kPageTokenField = "page-token";
 enum class Login { UNKNOWN, VISITOR, TOKEN, COOKIE };  // how a request has named its user
 
 struct Context {
-  std::string user;        // who is logged in; empty: nobody
-  std::string path = "/";  // what the page is about, from the user's root
-  std::string at = {};     // of a listing out of the past; empty: the present
-  bool writable = false;   // changes are offered
-  bool seesHistory = false;  // versions, deleted files and earlier times are offered
-  bool seesStatus = true;  // the status page is offered
+  std::string user;              // who is logged in; empty: nobody
+  std::string path = "/";        // what the page is about, from the user's root
+  std::string at = {};           // of a listing out of the past; empty: the present
+  bool writable = false;         // changes are offered
+  bool seesHistory = false;      // versions, deleted files and earlier times are offered
+  bool seesStatus = true;        // the status page is offered
   std::string snapName = {};     // of a listing whose path leads through .snap/NAME
   std::string presentPath = {};  // that path without these two
   size_t foldersOutside = 0;     // so many, from the root on, are not in the snapshot `at`
   Login login = Login::UNKNOWN;
   std::string userName = {};  // shown instead of `user`
   bool administers = false;
-  std::string tokenId = {};  // sent back as DFS-Page-Token by scripts, kPageTokenField by forms
+  bool mayAddEntries = true;  // to the listed folder as it is at present, by its permissions
+  std::string tokenId = {};   // sent back as DFS-Page-Token by scripts, kPageTokenField by forms
 };
 
 struct Fill {
@@ -72,13 +73,22 @@ struct TreeUsage {
 
 enum class Kind { FILE, DIRECTORY, SYMLINK, OTHER };
 
+struct EntryRights {
+  // By the permissions, whatever the token allows.
+  bool read = true, rename = true, move = true;  // whoever may rename it may delete it
+  bool isProvisional = false;                    // its access list has not been read yet
+};
+
 struct Entry {
   std::string name;
   Kind kind = Kind::FILE;
   uint64_t bytes = 0;
-  int64_t modified = 0;  // seconds since 1970, as all times here
+  int64_t modified = 0;     // seconds since 1970, as all times here
   uint64_t measurable = 0;  // the inode of a directory whose usage the user may see
   std::optional<TreeUsage> usage = {};
+  uint32_t uid = 0;
+  std::string owner = {};
+  EntryRights may = {};
 };
 
 // A listing is its head, a row for each entry of the page, and its foot.
@@ -89,15 +99,16 @@ std::string listingFoot(const Context& context, const ListingPage& page);
 
 struct PastEntry {
   Entry entry;
-  std::string at;       // a TIME at which it was there; empty: it is the present version
-  int64_t until = 0;    // when it was replaced or deleted
-  std::string by = {};  // who did that; empty: not known
+  std::string at;            // a TIME at which it was there; empty: it is the present version
+  int64_t until = 0;         // when it was replaced or deleted
+  std::string by = {};       // who did that; empty: not known
   std::string movedTo = {};  // from the user's root; empty: not moved, or hidden
+  bool mayRestore = true;    // by the permissions of its folder
 };
 
 std::string versions(const Context& file, const std::vector<PastEntry>& newestFirst);
 std::string deleted(const Context& directory, const std::vector<PastEntry>& newestFirst,
-                    bool more = false);  // more: these are not all
+                    bool more = false);  // more: these are not all. Their names are paths "a/b"
 
 struct Snapshot {
   std::string name;

@@ -3,6 +3,7 @@
 #include "tools/gateway/page/account.h"
 #include "tools/gateway/page/escape.h"
 #include "tools/gateway/page/load.h"
+#include "tools/gateway/page/locks.h"
 #include "tools/gateway/page/pager.h"
 #include "tools/gateway/page/search.h"
 #include "tools/gateway/page/settings.h"
@@ -65,17 +66,20 @@ TEST(Page, NoStringBecomesMarkup) {
   Context admin{.path = "/" + odd, .writable = true, .userName = odd, .administers = true};
   LoadView load{LoadGrouping::PROGRAM, {{odd, 1, odd}}, {}};
   LimitListing limits{{{{.uid = 1}}, {{.machine = odd}}}, {{odd, odd}}, {}};
+  ListedLock lock{};
+  lock.path = lock.host = odd;
   FolderSettings settings{.schedules = {{60, 1, odd}}};
   auto json = R"({"health": {"state": "<blink>", "issues": [{"what": "`<blink>"}]},
                   "stores": [{"name": "<blink>"}], "sessions": [{"what": "<blink>"}]})";
-  for (auto& text :
-       {listingHead(context, middle) + listingFoot(context, middle), listingRow(context, {odd}),
-        versions(context, past), deleted(context, past), error(context, 404, odd),
-        status(context, json, {}), listingHead(inSnapshot, {}), quotas(context, {{odd}}, true),
-        snapshots(context, {{.name = odd, .removable = true}}, true), login(odd, odd),
-        tokens(admin, {{odd, odd, odd}}), createdToken(admin, odd), quotas(admin, {{odd}}, false),
-        folderSettings(admin, settings), searchResult(context, {odd, {{odd}}}),
-        loadAndLimits(admin, load, limits, [&odd](uint32_t) { return odd; })}) {
+  for (auto& text : {listingHead(context, middle) + listingFoot(context, middle),
+                     listingRow(context, {.name = odd, .owner = odd}), versions(context, past),
+                     deleted(context, past), error(context, 404, odd), status(context, json, {}),
+                     listingHead(inSnapshot, {}), quotas(context, {{odd}}, true),
+                     snapshots(context, {{.name = odd, .removable = true}}, true), login(odd, odd),
+                     tokens(admin, {{odd, odd, odd}}), createdToken(admin, odd),
+                     quotas(admin, {{odd}}, false), folderSettings(admin, settings),
+                     searchResult(context, {odd, {{odd}}}), fileLocks(admin, {lock}, {}, true),
+                     loadAndLimits(admin, load, limits, [&odd](uint32_t) { return odd; })}) {
     EXPECT_TRUE(has(text, "&lt;blink&gt;")) << text;
     for (auto never : {"<blink", "\"&gt;", "\xff", "\"//"}) EXPECT_FALSE(has(text, never)) << text;
   }

@@ -25,7 +25,7 @@ Html pastRow(const Context& context, const std::string& path, const PastEntry& p
   Html actions;
   if (past.entry.kind == Kind::FILE)
     actions = downloadLink(urlOf(path, false, past.at), past.entry.name);
-  if (context.writable && !past.at.empty()) actions += restore;
+  if (context.writable && past.mayRestore && !past.at.empty()) actions += restore;
   return html("<tr>{}{}<td>{}</td><td class=\"actions\">{}</td></tr>\n", firstCell,
               sizeCell(past.entry), ended, actions);
 }
@@ -63,8 +63,10 @@ std::string deleted(const Context& directory, const std::vector<PastEntry>& newe
     rows += pastRow(directory, path, past, nameCell(entry, url),
                     restoreForm(directory, path, "", entry.name, std::nullopt));
   }
-  auto view = rows.empty() ? html(R"(<p class="card empty">No deleted files are kept here.</p>)")
-                           : html(kPastTable, "Name", "Deleted", rows);
+  auto view =
+      rows.empty()
+          ? html(R"(<p class="card empty">No deleted files are kept in or below this folder.</p>)")
+          : html(kPastTable, "Name", "Deleted", rows);
   if (more)
     view +=
         html(R"(<p class="banner warn">There are more: <code>dfs trash ls</code> lists all.</p>)");

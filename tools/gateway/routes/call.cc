@@ -1,5 +1,6 @@
 #include "tools/gateway/routes/call.h"
 
+#include "common/text/name_text.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/version_reader.h"
 #include "fuse-client/vfs/past.h"
@@ -42,6 +43,20 @@ page::Context Call::pageContext() const {
   context.administers = identity.admin;
   context.tokenId = tokenIdBehind(secret);
   return context;
+}
+
+Task<NamesByUid> Call::namesForPage(std::set<uint32_t> uids) {
+  if (!wantsHtml(request) || secret.empty()) co_return NamesByUid();
+  auto names = co_await services.userNames.of(kj::mv(uids));
+  if (identity.isNamed()) names[identity.caller.uid] = identity.user;
+  co_return kj::mv(names);
+}
+
+Task<bool> Call::mayAddEntries(std::string directory) {
+  auto found = co_await tree.find(kj::mv(directory));
+  if (!found.ok()) co_return true;
+  auto err = co_await tree.may(**found, kToWrite | kToSearch);
+  co_return err != Errno::ACCESS;
 }
 
 Attr Call::told(Attr attr) const {
@@ -200,7 +215,15 @@ page::Entry entryOf(std::string name, const Attr& attr) {
   if (attr.kind == schema::Kind::FILE) kind = page::Kind::FILE;
   if (attr.kind == schema::Kind::DIRECTORY) kind = page::Kind::DIRECTORY;
   if (attr.kind == schema::Kind::SYMLINK) kind = page::Kind::SYMLINK;
-  return {kj::mv(name), kind, attr.size, attr.mtime.sec};
+  return {.name = kj::mv(name),
+          .kind = kind,
+          .bytes = attr.size,
+          .modified = attr.mtime.sec,
+          .uid = attr.uid};
+}
+
+void addWarning(Response& response, const std::string& text) {
+  if (!text.empty()) response.add("DFS-Warning", page::escapeUrl(shown(text)));
 }
 
 Response redirect(unsigned status, std::string url) {

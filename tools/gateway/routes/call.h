@@ -37,9 +37,9 @@ struct Call {
   Request& request;
   Target target;
   Identity identity;
-  std::string secret;  // of its token or login; empty: it is anonymous
-  Tree tree;           // the identity's subtree
-  std::string at;      // ?at= as a name in .snap; empty: the present
+  std::string secret;         // of its token or login; empty: it is anonymous
+  Tree tree;                  // the identity's subtree
+  std::string at;             // ?at= as a name in .snap; empty: the present
   std::string userName = {};  // for pages, if the identity has only ids
 
   std::string_view field(std::string_view name) const { return request.fields[name]; }
@@ -51,6 +51,8 @@ struct Call {
   bool lists(const Attr& directory, const std::string& name) const;
   // In the target: neither internal nor reserved.
   page::Context pageContext() const;
+  Task<NamesByUid> namesForPage(std::set<uint32_t> uids);  // none for JSON, and for visitors
+  Task<bool> mayAddEntries(std::string directory);         // by its permissions; true if in doubt
   Attr told(Attr attr) const;  // out of the past too with a number that all gateways agree on
   bool isPast(const Spot& spot) const;  // .snap, or below it
   void checkLoad() const { services.buffers.checkLoad(request.slot->heldByAccount()); }
@@ -58,8 +60,8 @@ struct Call {
     checkLoad();
     return {services.buffers, tree.host().env().clock};
   }
-  Task<std::string> readBody(size_t bytesMax);  // 413; ends with confirmLogin()
-  Task<Form> readForm(const char* knownFields);  // likewise; from the query and the body
+  Task<std::string> readBody(size_t bytesMax);           // 413; ends with confirmLogin()
+  Task<Form> readForm(const char* knownFields);          // likewise; from the query and the body
   std::string typedName(const std::string& text) const;  // from a page's form, \xHH is a byte
   Task<void> confirmLogin();
   // For after a wait whose length the client chooses. 401: the token or its account is gone. 403:
@@ -70,7 +72,7 @@ struct Call {
   // The target, even if the user may not enter it; for its settings only. It follows no link.
   Response changed(std::string pageUrl) const;  // 204, or for a form without scripts 303
 
-  kj::Promise<HeldInode> find();                        // the target, to be read
+  kj::Promise<HeldInode> find();                 // the target, to be read
   Task<HeldInode> readableDirectory();           // the same, if the user may list it
   Task<HeldInode> presentDirectory();            // the same, outside history and snapshots
   Task<Spot> existing(LastLink last);            // the target, to be changed or copied. 404
@@ -94,6 +96,7 @@ bool isProbe(std::string_view name);  // healthz, readyz, metrics
 bool wantsHtml(const Request& request);
 Validators validatorsOf(const Attr& attr);
 page::Entry entryOf(std::string name, const Attr& attr);
+void addWarning(Response& response, const std::string& text);  // DFS-Warning, unless it is empty
 Response redirect(unsigned status, std::string url);
 
 }  // namespace dfs::gateway

@@ -2,6 +2,7 @@
 
 #include "fuse-client/paths/history.h"
 #include "common/text/name_text.h"
+#include "common/text/split.h"
 #include "common/text/time_text.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/json.h"
@@ -21,20 +22,19 @@ class PastList {
   PastList(const Call& call, NamesByUid users)
       : call_(call), html_(wantsHtml(call.request)), users_(kj::mv(users)) {}
 
-  void add(const Names& names, const PastEntry& entry) {
+  void add(const Names& names, const PastEntry& entry, std::string label, bool mayRestore) {
     if (!html_) {
       json_ += (json_.empty() ? "" : ",") + jsonEntry(names, entry);
       return;
     }
     auto& row = rows_.emplace_back();
-    row.entry = entryOf(names.empty() ? "/" : names.back(), entry.attr);
+    row.entry = entryOf(kj::mv(label), entry.attr);
+    row.mayRestore = mayRestore;
     if (entry.ending == schema::Ending::NONE) return;
     row.at = exactTime(entry.at);
     row.movedTo = entry.movedTo;
     row.until = entry.until.sec;
-    auto& self = call_.identity;
-    row.by =
-        entry.by == self.caller.uid && self.isNamed() ? self.user : nameOrUid(users_, entry.by);
+    row.by = nameOrUid(users_, entry.by);
   }
 
   Response asVersions(bool more) const {
@@ -59,10 +59,31 @@ class PastList {
   std::vector<page::PastEntry> rows_;
 };
 
-Task<NamesByUid> namesForPage(Call& call, std::set<uint32_t> uids) {
-  // Visitors do not learn the names of accounts.
-  if (!wantsHtml(call.request) || call.secret.empty()) uids.clear();
-  return call.services.userNames.of(kj::mv(uids));
+bool isBelowAny(const std::set<std::string>& directories, std::string path) {
+  for (auto end = path.rfind('/'); end != 0; end = path.rfind('/')) {
+    path.resize(end);
+    if (directories.contains(path)) return true;
+  }
+  return false;
+}
+
+Task<void> addDeletedBelow(Call& call, Trash& trash) {
+  // A deleted directory stands for all that was in it.
+  auto below = co_await must(trashOf(call.tree, pathOf(call.target.names), true, kPastEntriesMax));
+  std::set<std::string> directories;
+  for (auto* list : {&trash, &below}) {
+    for (auto& item : list->items) {
+      if (item.entry.attr.kind == schema::Kind::DIRECTORY) directories.insert(item.path);
+    }
+  }
+  for (auto& item : below.items) {
+    bool isNested = item.path.find('/', 1) != std::string::npos;
+    if (isNested && !isBelowAny(directories, item.path)) trash.items.push_back(kj::mv(item));
+  }
+  std::ranges::stable_sort(trash.items,
+                           [](auto& a, auto& b) { return b.entry.until < a.entry.until; });
+  trash.more = trash.more || below.more || trash.items.size() > kPastEntriesMax;
+  if (trash.items.size() > kPastEntriesMax) trash.items.resize(kPastEntriesMax);
 }
 
 Task<std::optional<HeldInode>> findBelowSnap(Call& call) {
@@ -93,21 +114,35 @@ Task<Response> getVersions(Call& call) {
   if (more) versions.resize(kPastEntriesMax);
   std::set<uint32_t> uids;
   for (auto& version : versions) uids.insert(version.by);
-  auto users = co_await namesForPage(call, kj::mv(uids));
+  auto users = co_await call.namesForPage(kj::mv(uids));
   PastList list(call, kj::mv(users));
-  for (auto& version : versions) list.add(call.target.names, version);
+  auto& names = call.target.names;
+  Names parent(names.begin(), names.end() - (names.empty() ? 0 : 1));
+  bool mayRestore = co_await call.mayAddEntries(pathOf(parent));
+  for (auto& version : versions)
+    list.add(names, version, names.empty() ? "/" : names.back(), mayRestore);
   co_return list.asVersions(more);
 }
 
 Task<Response> getDeleted(Call& call) {
   auto& names = call.target.names;
   auto trash = co_await must(trashOf(call.tree, pathOf(names), false, kPastEntriesMax));
+  bool isPage = wantsHtml(call.request);
+  if (isPage) co_await addDeletedBelow(call, trash);
   std::set<uint32_t> uids;
   for (auto& item : trash.items) uids.insert(item.entry.by);
-  auto users = co_await namesForPage(call, kj::mv(uids));
+  auto users = co_await call.namesForPage(kj::mv(uids));
   PastList list(call, kj::mv(users));
+  std::map<Names, bool> isWritable;
   for (auto& item : trash.items) {
-    if (!item.path.empty()) list.add(joined(names, {item.path.substr(1)}), item.entry);
+    if (item.path.empty()) continue;
+    auto path = joined(names, split(item.path, '/'));
+    Names parent(path.begin(), path.end() - 1);
+    if (isPage && !isWritable.contains(parent)) {
+      bool mayAdd = co_await call.mayAddEntries(pathOf(parent));
+      isWritable[parent] = mayAdd;
+    }
+    list.add(path, item.entry, item.path.substr(1), isWritable[parent]);
   }
   co_return list.asDeleted(trash.more);
 }

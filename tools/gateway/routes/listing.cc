@@ -1,6 +1,7 @@
 // GET of a directory: a page for browsers, JSON for all others.
 
 #include "common/async/parallel.h"
+#include "common/posix/inode_rules.h"
 #include "tools/gateway/page/pager.h"
 #include "tools/gateway/routes/directory_output.h"
 #include "tools/gateway/routes/json.h"
@@ -73,7 +74,36 @@ kj::Promise<void> measure(Call& call, std::vector<page::Entry>& entries) {
   });
 }
 
-Task<page::ListingPage> pickPage(Call& call, HeldInode directory, bool withUsage) {
+Task<page::EntryRights> rightsOver(Call& call, Attr entry, Attr directory, bool mayAddEntries) {
+  page::EntryRights may;
+  bool isDirectory = entry.kind == schema::Kind::DIRECTORY;
+  auto err = co_await call.tree.may(entry, isDirectory ? kToRead | kToSearch : kToRead);
+  may.read = err != Errno::ACCESS;
+  auto uid = call.tree.caller().uid;
+  bool isSticky = (directory.mode & kSticky) != 0;
+  may.move = may.rename = mayAddEntries && (!isSticky || uid == directory.uid || uid == entry.uid);
+  if (may.move && isDirectory) {
+    err = co_await call.tree.may(entry, kToWrite);
+    may.move = err != Errno::ACCESS;
+  }
+  co_return may;
+}
+
+Task<void> settleRights(Call& call, Attr directory, page::Entry& entry, bool mayAddEntries) {
+  if (!entry.may.isProvisional) co_return;
+  auto found = co_await hold(call.tree.host(), call.tree.vfs().lookup(directory.ino, entry.name));
+  if (found.ok()) entry.may = co_await rightsOver(call, **found, directory, mayAddEntries);
+}
+
+Task<void> nameOwners(Call& call, std::vector<page::Entry>& entries) {
+  std::set<uint32_t> uids;
+  for (auto& entry : entries) uids.insert(entry.uid);
+  auto users = co_await call.namesForPage(kj::mv(uids));
+  for (auto& entry : entries) entry.owner = nameOrUid(users, entry.uid);
+}
+
+Task<page::ListingPage> pickPage(Call& call, HeldInode directory, bool withUsage,
+                                 bool mayAddEntries) {
   // The cluster lists by hash, so each page takes a pass over the whole directory.
   auto paging = pagingOf(call);
   bool bySize = paging.sort == "bytes";  // else only the directories on the page are measured
@@ -86,6 +116,10 @@ Task<page::ListingPage> pickPage(Call& call, HeldInode directory, bool withUsage
     for (auto& one : found) {
       if (!call.lists(*directory, one.name) || !pager.matches(one.name)) continue;
       entries.push_back(entryOf(kj::mv(one.name), *one.inode));
+      // An access list costs an RPC, so it is read only for the entries that are picked.
+      entries.back().may.isProvisional = one.inode->xattrs;
+      if (!one.inode->xattrs)
+        entries.back().may = co_await rightsOver(call, *one.inode, *directory, mayAddEntries);
       if (!withUsage || !one.inode.isDirectory()) continue;
       auto err = co_await call.tree.may(*one.inode, kToRead | kToSearch);
       if (err == Errno::OK) entries.back().measurable = one.inode->ino.value;
@@ -95,13 +129,18 @@ Task<page::ListingPage> pickPage(Call& call, HeldInode directory, bool withUsage
   }
   auto picked = pager.finish();
   if (!bySize) co_await measure(call, picked.entries);
+  auto settle = [&](size_t index) -> kj::Promise<void> {
+    return settleRights(call, *directory, picked.entries[index], mayAddEntries);
+  };
+  co_await forEachIndex(picked.entries.size(), kUsageLanes, settle);
+  co_await nameOwners(call, picked.entries);
   co_return picked;
 }
 
-Task<page::ListingPage> pageWithUsage(Call& call, HeldInode directory) {
+Task<page::ListingPage> pageWithUsage(Call& call, HeldInode directory, bool mayAddEntries) {
   std::optional<page::TreeUsage> usage;
   if (!call.tree.isPast(*directory)) usage = co_await usageOf(call, directory->ino);
-  auto picked = co_await pickPage(call, directory, usage.has_value());
+  auto picked = co_await pickPage(call, directory, usage.has_value(), mayAddEntries);
   if (!usage) co_return picked;
   picked.usage = usage;
   auto quota = co_await quotaOver(call, directory->ino);
@@ -148,9 +187,11 @@ Task<Response> getListing(Call& call, HeldInode directory) {
     Names parent(target.names.begin(), target.names.end() - 1);
     co_return redirect(302, urlOf(parent, true) + "?snapshots");
   }
-  auto picked = co_await pageWithUsage(call, directory);
-  bool isShort = picked.entries.size() <= kRowsSentWhole;
   auto context = listingContext(call, *directory);
+  auto present = context.snapName.empty() ? context.path : context.presentPath;
+  context.mayAddEntries = co_await call.mayAddEntries(present);
+  auto picked = co_await pageWithUsage(call, directory, context.mayAddEntries);
+  bool isShort = picked.entries.size() <= kRowsSentWhole;
   if (namesSnapshot(call.at)) context.foldersOutside = co_await foldersAboveSnapshot(call);
   auto listing = kj::heap<HtmlListing>(kj::mv(context), kj::mv(picked));
   if (isShort) co_return Response(200, kHtmlType, listing->render(SIZE_MAX));

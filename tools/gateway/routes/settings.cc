@@ -1,5 +1,6 @@
 // ?settings, ?set-quota and ?set-schedule: what an administrator sets on a directory.
 
+#include "common/text/size_parser.h"
 #include "fuse-client/vfs/snapshots.h"
 #include "tools/gateway/page/escape.h"
 #include "tools/gateway/routes/json.h"
@@ -80,7 +81,9 @@ Task<Response> postQuota(Call& call) {
                      : quotas.set(directory->ino, limit, caller);
   auto err = co_await kj::mv(change);
   checkSettingOutcome(err);
-  co_return call.changed(settingsUrl(call.target.names));
+  auto response = call.changed(settingsUrl(call.target.names));
+  addWarning(response, warningIfUnitless(form.text("bytes")));
+  co_return response;
 }
 
 Task<Response> postSchedule(Call& call) {

@@ -1,7 +1,6 @@
 #include "tools/gateway/routes/settings_observer.h"
-
-#include "common/text/name_text.h"
-#include "tools/gateway/page/escape.h"
+#include "common/text/size_text.h"
+#include "tools/gateway/routes/call.h"
 
 namespace dfs::gateway {
 
@@ -20,7 +19,12 @@ Task<void> SettingsObserver::restoreSettings() {
 }
 
 void SettingsObserver::addWarning(Response& response) const {
-  if (!lost_.empty()) response.add("DFS-Warning", page::escapeUrl(shown(lost_)));
+  auto text = lost_;
+  if (entriesWithNewOwner_ > 0) {
+    text += counted(entriesWithNewOwner_, "entry", "entries") +
+            " of other users came back as yours; an administrator can return them with chown.";
+  }
+  gateway::addWarning(response, text);
 }
 
 }  // namespace dfs::gateway

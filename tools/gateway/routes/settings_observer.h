@@ -14,17 +14,19 @@ class SettingsObserver final : public TreeFailures {
       : TreeFailures(source, target), top_(target.empty() ? "" : pathOf(target)), settings_(tree) {}
 
   void replacesDirectory(const Successor& directory) override { settings_.add(directory); }
+  void ownerNotRestored(uint32_t) override { ++entriesWithNewOwner_; }
   kj::Promise<void> beforeFilling(const Successor& directory) override {
     return settings_.prepare(directory);
   }
 
   Task<void> restoreSettings();               // after the work
-  void addWarning(Response& response) const;  // DFS-Warning, if some are gone
+  void addWarning(Response& response) const;  // DFS-Warning, if some are gone, or owners
 
  private:
   const std::string top_;
   SettingsRestorer settings_;
   std::string lost_;
+  uint64_t entriesWithNewOwner_ = 0;
 };
 
 }  // namespace dfs::gateway

@@ -5,7 +5,7 @@ import { isFolder, nameOf } from './view.js';
 import { choose, element } from './widgets.js';
 
 // Resolves to a percent-encoded path that ends in "/", or '' for none. The paths in `excluded` are not offered.
-export async function askFolder(title, action, excluded) {
+export async function askFolder(title, action, excluded, offersThisFolder = false) {
   const heading = element('p', {});
   const list = element('div', { id: 'folders', className: 'card' });
   const chosen = choose(title, element('div', {}, heading, list), [action]);
@@ -24,11 +24,11 @@ export async function askFolder(title, action, excluded) {
       const rows = [...page.querySelectorAll('#listing tbody tr')];
       for (const row of rows.filter(isFolder)) {
         const inner = `${path}${row.dataset.name}/`;
-        if (!excluded.includes(inner)) links.push(link(`${nameOf(row)} /`, inner));
+        if (!excluded.includes(inner) && row.querySelector('.name a[href]')) links.push(link(`${nameOf(row)} /`, inner));
       }
       const next = page.querySelector('[rel=next]');
       if (next && rows.every(isFolder)) links.push(link('More…', next.getAttribute('href')));
-      confirm.disabled = path === location.pathname;
+      confirm.disabled = !page.querySelector('#upload') || (path === location.pathname && !offersThisFolder);
     } catch (failure) {
       heading.textContent = failure.message;
     }

@@ -3,11 +3,11 @@
 import { request } from './requests.js';
 import { choose, element } from './widgets.js';
 
-async function post(form) {
+async function post(form, onWarning) {
   const button = form.querySelector('button');
   button.disabled = true;
   const body = new URLSearchParams(new FormData(form));
-  const answer = await request('POST', form.getAttribute('action'), { body }).finally(() => { button.disabled = false; });
+  const answer = await request('POST', form.getAttribute('action'), { body, onWarning }).finally(() => { button.disabled = false; });
   form.reset();
   return answer;
 }
@@ -15,8 +15,9 @@ async function post(form) {
 // Like the actions of page.js, by a form's data-submit.
 export const submissions = {
   async save(form) {
-    await post(form);
-    return 'Saved.';
+    let warning = '';
+    await post(form, (text) => { warning = text; });
+    return { text: 'Saved.', warning };
   },
 
   async remove(form) {

@@ -8,6 +8,7 @@ import { acceptUploads } from './upload.js';
 import { enhance, filterWhileTyping, isFolder, keepFresh, nameOf, refresh } from './view.js';
 import { askName, choose, say } from './widgets.js';
 
+const COPIES_MAX = 100; // of one name in its own folder
 const chooser = document.querySelector('#upload input');
 const pathOf = (row) => location.pathname + row.dataset.name + (isFolder(row) ? '/' : '');
 const taken = (name) => new Error(`${name} already exists. Choose another name.`);
@@ -42,8 +43,28 @@ async function deleteRows(rows) {
   return changeRows(rows, 'Deleting', 'Deleted', (row) => unless(404, request('DELETE', pathOf(row))));
 }
 
-// Resolves to false if something is at that path already.
-const moveTo = (row, path) => unless(412, request('MOVE', pathOf(row), { headers: { Destination: location.origin + path, Overwrite: 'F' } }));
+// They resolve to false if something is at that path already.
+const sendTo = (method, row, path) => unless(412, request(method, pathOf(row), { headers: { Destination: location.origin + path, Overwrite: 'F' } }));
+const moveTo = (row, path) => sendTo('MOVE', row, path);
+
+async function duplicate(row) {
+  const { name } = row.dataset;
+  const dot = isFolder(row) ? 0 : name.lastIndexOf('.');
+  const stem = dot > 0 ? name.slice(0, dot) : name;
+  for (let number = 1; number <= COPIES_MAX; number += 1) {
+    const mark = encodeURIComponent(number === 1 ? ' (copy)' : ` (copy ${number})`);
+    if (await sendTo('COPY', row, location.pathname + stem + mark + name.slice(stem.length))) return true;
+  }
+  return false;
+}
+
+async function copyRows(rows) {
+  const folder = await askFolder(`Copy ${describe(rows)}`, 'Copy here', rows.map(pathOf), true);
+  return folder && changeRows(rows, 'Copying', 'Copied', async (row) => {
+    const copying = folder === location.pathname ? duplicate(row) : sendTo('COPY', row, folder + row.dataset.name);
+    if (!await copying) throw new Error('This name already exists there.');
+  });
+}
 
 async function moveRows(rows) {
   const folder = await askFolder(`Move ${describe(rows)}`, 'Move here', rows.map(pathOf));
@@ -52,7 +73,7 @@ async function moveRows(rows) {
   });
 }
 
-// Each resolves to what is said of its success, or to nothing if it has changed nothing.
+// Each resolves to what is said of its success, perhaps as { text, warning }, or to nothing if it has changed nothing.
 const actions = {
   async upload() {
     chooser.click();
@@ -73,6 +94,10 @@ const actions = {
     if (!await moveTo(row, location.pathname + (editable ? encodeEditable : encodeURIComponent)(name))) throw taken(name);
     return `Renamed to ${name}.`;
   },
+
+  copy: (row) => copyRows([row]),
+
+  copySelected: () => copyRows(selectedRows()),
 
   move: (row) => moveRows([row]),
 
@@ -112,10 +137,7 @@ async function restore(form) {
   await request('POST', path, {
     onWarning: (text) => { warning = text; }
   }).finally(() => { button.disabled = false; });
-  if (!warning) return 'Restored.';
-  await refresh();
-  say(`Restored. ${warning}`, 'warn');
-  return '';
+  return { text: 'Restored.', warning };
 }
 
 async function perform(action) {
@@ -124,7 +146,8 @@ async function perform(action) {
     const success = await action();
     if (!success) return;
     await refresh();
-    say(success);
+    const { text = success, warning } = success;
+    say(warning ? `${text} ${warning}` : text, warning ? 'warn' : 'ok');
   } catch (failure) {
     if (failure.status === 401) location.reload(); // shows the login form
     say(failure.message, 'critical');
@@ -154,6 +177,8 @@ document.addEventListener('submit', (event) => {
 enhance(document);
 if (document.querySelector('#listing')) {
   acceptSelection();
+  const more = document.querySelector('#more');
+  more.onclick = () => more.setAttribute('aria-expanded', more.parentNode.classList.toggle('open'));
   filterWhileTyping(document.querySelector('#filter'));
 }
 document.querySelectorAll('#login[data-typed]').forEach(logInFromUrl);

@@ -13,7 +13,12 @@ function showSelection() {
   Object.assign(document.querySelector('#all'), { checked: count > 0 && count === total, indeterminate: count > 0 && count < total });
   const all = document.querySelector('.pages') ? 'Select this page' : 'Select all';
   document.querySelector('#selected').textContent = count ? `${count} selected` : all;
-  for (const button of document.querySelectorAll('#selection button')) button.disabled = !count;
+  for (const button of document.querySelectorAll('#selection button')) {
+    // A row has no button for what the user may not do with it.
+    const action = button.dataset.do?.replace('Selected', '');
+    button.disabled = !count || Boolean(action && !selectedRows().some((row) => row.querySelector(`[data-do=${action}]`)));
+  }
+  document.querySelector('#selection').classList.toggle('idle', !count);
 }
 
 function clicked({ target, shiftKey }) {

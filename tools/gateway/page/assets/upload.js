@@ -63,7 +63,8 @@ class Batch {
   async send(item) {
     const { signal } = this.stop;
     const onProgress = (bytes) => this.advance(item, bytes);
-    const put = (headers) => request('PUT', pathOf(item), { headers, body: item.file, signal, onProgress });
+    const date = { 'X-OC-Mtime': Math.floor(item.file.lastModified / 1000) };
+    const put = (headers) => request('PUT', pathOf(item), { headers: { ...date, ...headers }, body: item.file, signal, onProgress });
     const taken = item.file.size > SMALL_BYTES && await unless(404, request('HEAD', pathOf(item), { signal }));
     if (taken || !await unless(412, put({ 'If-None-Match': '*' }))) {
       if (!await this.mayReplace(item.name)) return;
