@@ -35,6 +35,9 @@ struct MirrorInfo {
   bool isBehind(Time now) const;
 };
 
+// Of the name of a copy that lacks files (E13). In front, so that older releases do not take it for a base.
+inline constexpr std::string_view kPartialPrefix = "partial-";
+
 // A source holds a snapshot for each of its mirrors, whose name begins with the mirror's id.
 std::string baseSnapshotPrefix(uint64_t mirror);
 std::optional<uint64_t> mirrorOfBaseName(const std::string& name);

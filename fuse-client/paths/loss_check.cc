@@ -33,6 +33,12 @@ Task<Outcome<Integrity>> LossCheck::exact(Attr inode) {
 }
 
 Task<Outcome<CopyVerdict>> LossCheck::mayCopy(Attr source, bool replacesFile) {
+  if (source.kind == schema::Kind::SYMLINK && source.uid == 0 &&
+      source.size == kPlaceholderTarget.size()) {
+    auto target = co_await vfs_.readlink(source.ino);
+    if (target.err() == Errno::IO) co_return Errno::IO;
+    if (target.ok() && *target == kPlaceholderTarget) co_return CopyVerdict{kDataLost};
+  }
   auto asking = replacesFile ? exact(source) : known(source);
   auto integrity = co_await kj::mv(asking);
   if (integrity.err() == Errno::IO) co_return Errno::IO;

@@ -14,6 +14,10 @@ namespace dfs {
 inline constexpr Errno kDataLost = Errno::CORRUPT;
 inline constexpr Errno kDataUnavailable = Errno::NO_BLOCK;
 
+// A mirror has a symbolic link of root's to this in the place of a file that its source has lost (E13).
+inline constexpr std::string_view kPlaceholderTarget =
+    "/dev/null/the source has lost the data of this file";
+
 inline bool isLost(Integrity integrity) {
   return integrity == Integrity::LOST || integrity == Integrity::ROLLED_BACK;
 }
@@ -25,7 +29,7 @@ struct CopyVerdict {
 
 class LossCheck {
  public:
-  explicit LossCheck(Vfs& vfs) : checks_(vfs.integrity()), history_(vfs.past()) {}
+  explicit LossCheck(Vfs& vfs) : vfs_(vfs), checks_(vfs.integrity()), history_(vfs.past()) {}
 
   Task<Outcome<bool>> suspectsLoss();  // as of the first call
   Task<Outcome<Integrity>> known(Attr inode);
@@ -35,6 +39,7 @@ class LossCheck {
   Task<Outcome<CopyVerdict>> mayCopy(Attr source, bool replacesFile);
 
  private:
+  Vfs& vfs_;
   IntegrityChecks& checks_;
   Past& history_;
   FifoLock asking_;

@@ -1041,7 +1041,7 @@ Keeps _DIR_ a read-only copy of a directory in another cluster, which it pulls o
 	Reads the last copy and the source's snapshot whole. Lists differences, and exits with 1 if there are any.
 
 *dfs mirror promote* _DIR_ [*--offline* | *--planned*]
-	Makes it an ordinary, writable directory with the contents of its last complete copy. If the source was demoted, a last update comes first.
+	Makes it an ordinary, writable directory with the contents of its last copy. If the source was demoted, a last update comes first.
 	With *--planned* it fails unless the source is read-only and _DIR_ can read all of its files. If undoing half an update needs data that is
 	lost, this and *rm* leave those files out, list them, and exit with 3.
 

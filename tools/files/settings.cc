@@ -31,6 +31,12 @@ policy() {
   [ "$step" != policies ] || (umask 077 && dfs mkdir -p "$1") || status=1
   dfs policy set "$@" --yes || status=1
 }
+schedule_of() {
+  owner=$1 && shift
+  dfs snapshot schedule "$@" --owner "$owner" 2> /dev/null && return
+  echo "warning: user $owner may not schedule snapshots of $1, so root does" >&2
+  dfs snapshot schedule "$@" || status=1
+}
 )script";
 
 std::string limitWord(uint64_t limit) {
@@ -51,10 +57,11 @@ class SettingsScript {
                    (one.cold ? " --after " + exactDuration(one.cold.afterSec) : "") + "\n";
     }
     for (auto& schedule : one.schedules) {
-      schedules_ +=
-          command("snapshot schedule " + place + " --every " + exactDuration(schedule.everySec) +
-                  " --keep " + std::to_string(schedule.keep) +
-                  (schedule.uid == 0 ? "" : " --owner " + std::to_string(schedule.uid)));
+      auto words = place + " --every " + exactDuration(schedule.everySec) + " --keep " +
+                   std::to_string(schedule.keep);
+      schedules_ += schedule.uid == 0
+                        ? command("snapshot schedule " + words)
+                        : "schedule_of " + std::to_string(schedule.uid) + " " + words + "\n";
     }
     addQuota(place, one.limit);
     addQuota(place + " --each", one.eachLimit);

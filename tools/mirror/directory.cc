@@ -13,8 +13,6 @@ namespace dfs {
 namespace {
 
 constexpr std::string_view kCopyPrefix = "mirror-", kDivergedPrefix = "diverged-";
-// In front, so that older releases do not take such a copy for a base.
-constexpr std::string_view kPartialPrefix = "partial-";
 constexpr uint64_t kMirrorMemoryBytes = 64U << 20;
 
 std::string compactTime(Time time) {

@@ -126,7 +126,8 @@ Task<std::optional<HeldInode>> GapFiller::placeholderFor(MirrorGap gap) {
   auto earlier = co_await findParked(name);
   if (earlier) co_return earlier;
   auto place = co_await parked();
-  auto making = directory_.vfs().symlink(place->ino, name, kPlaceholderTarget, Caller());
+  auto making =
+      directory_.vfs().symlink(place->ino, name, std::string(kPlaceholderTarget), Caller());
   auto made = co_await hold(directory_.tree().host(), kj::mv(making));
   check(gap.path, made.err());
   auto writer = kj::refcounted<InodeWriter>(directory_, *made, gap.path);

@@ -32,8 +32,11 @@ Task<Outcome<GapKind>> readMark(Vfs& vfs, Attr inode) {
   auto value = co_await vfs.getxattr(inode.ino, kGapMarkName);
   if (value.err() == Errno::NO_DATA) co_return GapKind::NONE;
   if (!value.ok()) co_return value.err();
-  co_return textOf(Bytes(*value)) == markValue(GapKind::MISSING) ? GapKind::MISSING
-                                                                 : GapKind::OUTDATED;
+  for (auto kind : {GapKind::MISSING, GapKind::OUTDATED}) {
+    if (textOf(Bytes(*value)) == markValue(kind) + markEnding(vfs.past().origin(inode.ino)))
+      co_return kind;
+  }
+  co_return GapKind::NONE;
 }
 
 Task<MirrorGaps> findGaps(MirrorDirectory& directory, HeldInode top, bool mayHaveMarks) {

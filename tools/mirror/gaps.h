@@ -21,10 +21,6 @@ enum class GapKind {
   UNAVAILABLE,
 };
 
-inline constexpr const char* kGapMarkName = "trusted.dfs.mirror-gap";
-inline constexpr const char* kPlaceholderTarget =
-    "/dev/null/the source has lost the data of this file";
-
 inline bool isMarked(GapKind kind) {
   return kind == GapKind::OUTDATED || kind == GapKind::MISSING;
 }

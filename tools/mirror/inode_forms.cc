@@ -2,6 +2,7 @@
 
 #include "common/posix/touched.h"
 #include "common/posix/xattr.h"
+#include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/wire_forms.h"
 
 #include <cstring>
@@ -16,9 +17,19 @@ Task<Outcome<XattrMap>> readXattrs(Vfs& vfs, Attr of) {
   for (auto& name : *names) {
     auto value = co_await vfs.getxattr(of.ino, name);
     if (!value.ok()) co_return value.err();
-    values[name].assign(value->begin(), value->end());
+    std::string text(value->begin(), value->end());
+    if (name == kGapMarkName) {
+      auto ending = markEnding(vfs.past().origin(of.ino));
+      if (!text.ends_with(ending)) continue;
+      text.resize(text.size() - ending.size());
+    }
+    values[name] = kj::mv(text);
   }
   co_return values;
+}
+
+std::string markEnding(InodeId ino) {
+  return " " + std::to_string(ino.value);
 }
 
 XattrMap onlyAccessAcl(XattrMap xattrs) {

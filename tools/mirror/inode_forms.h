@@ -20,6 +20,11 @@ struct MirroredAttributes {
 };
 
 Task<Outcome<XattrMap>> readXattrs(Vfs& vfs, Attr of);  // all, as root
+
+// The mark of gaps.h. As stored it ends with its inode's number, so that `cp -a` makes no further marked
+// file. readXattrs() removes that ending, and omits a mark that lacks it.
+inline constexpr const char* kGapMarkName = "trusted.dfs.mirror-gap";
+std::string markEnding(InodeId ino);
 XattrMap onlyAccessAcl(XattrMap xattrs);
 
 void toWire(const MirroredAttributes& attributes, schema::MirrorAttributes::Builder to);

@@ -110,6 +110,7 @@ Task<Errno> InodeWriter::setXattrs(XattrMap wanted) {
     if (err != Errno::OK) co_return err;
   }
   for (auto& one : wanted) {
+    if (one.first == kGapMarkName) one.second += markEnding(inode_->ino);
     auto err = co_await vfs.setxattr(inode_->ino, one.first, kj::heapArray(dataOf(one.second)),
                                      Vfs::Replace::EITHER, Caller());
     if (err != Errno::OK) co_return err;
@@ -154,6 +155,9 @@ Task<Errno> InodeWriter::markAsGap(std::optional<HeldInode> previous) {
   if (!xattrs.ok()) co_return xattrs.err();
   (*xattrs)[kGapMarkName] = markValue(previous ? GapKind::OUTDATED : GapKind::MISSING);
   MirroredAttributes kept{previous ? **previous : Attr(), kj::mv(*xattrs)};
+  // Its former directories may have been what kept others from reading these contents.
+  kept.xattrs.erase(std::string(kAccessAclName));
+  kept.attr.mode &= S_IRWXU;
   auto err = co_await makePrivate(directory_.tree(), *inode_);
   if (err == Errno::OK) err = co_await replaceContents(previous);
   if (err == Errno::OK) err = co_await setAll(kj::mv(kept));
@@ -166,17 +170,9 @@ Task<Errno> InodeWriter::restrictTo(MirroredAttributes wanted) {
   if (!inode_.isFile()) co_return Errno::OK;
   auto attr = co_await directory_.vfs().getattr(inode_->ino);
   if (!attr.ok()) co_return attr.err();
-  auto xattrs = co_await readXattrs(directory_.vfs(), *attr);
-  if (!xattrs.ok()) co_return xattrs.err();
-  auto rightsOf = [](const Attr& of) { return std::tuple(of.uid, of.gid, of.mode); };
-  if (rightsOf(*attr) == rightsOf(wanted.attr) &&
-      onlyAccessAcl(*xattrs) == onlyAccessAcl(wanted.xattrs))
-    co_return Errno::OK;
-  MirroredAttributes closed{*attr, kj::mv(*xattrs)};
-  closed.xattrs.erase(std::string(kAccessAclName));
-  closed.attr.mode &= S_IRWXU;
-  if (attr->uid != wanted.attr.uid) closed.attr.uid = 0;
-  co_return co_await setAll(kj::mv(closed));
+  if (attr->uid == wanted.attr.uid) co_return Errno::OK;
+  attr->uid = 0;
+  co_return co_await setOwner(*attr);
 }
 
 Task<Errno> InodeWriter::setAll(MirroredAttributes wanted) {

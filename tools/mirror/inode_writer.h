@@ -29,9 +29,9 @@ class InodeWriter final : public kj::Refcounted {
   Task<Errno> finish(MirroredAttributes wanted);
   Task<Errno> markAsGap(std::optional<HeldInode> previous);
   // It gets the contents and attributes of that file in a snapshot, or none, and the mark (gaps.h).
+  // Only its owner keeps access.
   Task<Errno> restrictTo(MirroredAttributes wanted);
-  // For a marked file. If the source's has other permissions by now, only its owner keeps access;
-  // under another owner, only root.
+  // For a marked file. If the source's has another owner by now, only root keeps access.
   Task<Errno> setXattrs(XattrMap wanted);  // it does not wait for earlier calls
 
  private:

@@ -137,7 +137,10 @@ class CopyVerifier {
   }
 
   Task<void> compare(VerifiedEntry::Reader theirs, HeldInode inode, std::string path) {
-    if (theirs.getIsLost()) co_return differs(path, "the source has lost its data");
+    if (theirs.getIsLost() || fromWire(theirs.getAttributes()).xattrs.contains(kGapMarkName)) {
+      result_.lostAtSource += 1;
+      co_return differs(path, "the source has lost its data");
+    }
     OutgoingMirrorMessage message;
     auto own = message.root().initEntry();
     auto err = co_await describeEntry(directory_.tree(), inode, own);

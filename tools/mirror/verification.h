@@ -14,6 +14,7 @@ Task<void> sendEntries(MirrorDirectory& directory, SnapshotInfo snapshot, Mirror
 struct Verification {
   std::string snapshot;  // its name
   uint64_t entries = 0, differences = 0;
+  uint64_t lostAtSource = 0;  // of these
 };
 
 Task<Verification> verifyMirror(MirrorDirectory& directory, MirrorChannel& channel,

@@ -20,14 +20,45 @@ IntegrityService::Rows IntegrityService::rowsOf(const RowRange& range) {
 
 bool IntegrityService::suspects(ChainId chain) {
   auto* info = cluster_.view().chain(chain);
-  return info != nullptr && audit_.suspects(*info);
+  return info != nullptr && (audit_.suspects(*info) || !codesOutOfReach(*info).empty());
+}
+
+bool IntegrityService::isOffline(NodeId id) {
+  auto* node = cluster_.view().node(id);
+  return node != nullptr && !node->online;
+}
+
+std::set<ErasureCode> IntegrityService::codesOutOfReach(const ChainInfo& chain) {
+  std::set<ErasureCode> codes;
+  for (auto& stripe : chain.stripes) {
+    std::set<uint8_t> listed, down;
+    for (auto& member : stripe.members) {
+      listed.insert(member.position);
+      if (isOffline(member.node)) down.insert(member.position);
+    }
+    if (!down.empty() && listed.size() - down.size() < stripe.code.data) codes.insert(stripe.code);
+  }
+  return codes;
+}
+
+Task<Outcome<IntegrityService::Rows>> IntegrityService::rowsOutOfReach(ChainReplica head,
+                                                                       Rows rows) {
+  auto* chain = cluster_.view().chain(rows.front().row.block.chain());
+  auto codes = chain == nullptr ? std::set<ErasureCode>() : codesOutOfReach(*chain);
+  Rows found;
+  if (codes.empty()) co_return found;
+  std::vector<BlockId> blocks;
+  for (auto& one : rows) blocks.push_back(one.row.block);
+  auto extents = co_await askExtents(env_, cluster_, head, kj::mv(blocks));
+  if (!extents.ok()) co_return extents.err();
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (codes.contains((*extents)[i].code)) found.push_back(rows[i]);
+  }
+  co_return found;
 }
 
 bool IntegrityService::hasStoreDown(const ChainInfo& chain) {
-  auto isDown = [this](auto& member) {
-    auto* node = cluster_.view().node(member.node);
-    return node != nullptr && !node->online;
-  };
+  auto isDown = [this](auto& member) { return isOffline(member.node); };
   auto lacksMember = [&isDown](auto& stripe) {
     return std::ranges::any_of(stripe.members, isDown);
   };
@@ -38,6 +69,12 @@ bool IntegrityService::hasStoreDown(const ChainInfo& chain) {
 Task<IntegrityService::ChainFindings> IntegrityService::askChain(ChainId id, Rows rows) {
   auto replicas = servingReplicas(cluster_.view(), id);
   bool allAnswered = !replicas.empty();
+  if (allAnswered) {
+    // The head reports only fragments that are lost, not those on stores that are down.
+    auto cold = co_await rowsOutOfReach(replicas.front(), rows);
+    if (!cold.ok()) co_return ChainFindings{kj::mv(rows), std::nullopt};
+    if (!cold->empty()) co_return ChainFindings{kj::mv(*cold), Rpc::Integrity::UNAVAILABLE};
+  }
   for (auto replica : replicas) {
     std::vector<BlockId> blocks;
     for (auto& one : rows) blocks.push_back(one.row.block);
@@ -101,7 +138,7 @@ Task<Errno> IntegrityService::serve(TreeClient, Rpc::CheckFileParams::Reader par
 
 Task<Errno> IntegrityService::serve(TreeClient, Rpc::SuspectsLossParams::Reader,
                                     Rpc::SuspectsLossResults::Builder results) {
-  auto isSuspect = [this](auto& chain) { return audit_.suspects(chain.second); };
+  auto isSuspect = [this](auto& chain) { return suspects(chain.first); };
   results.setSuspectsLoss(std::ranges::any_of(cluster_.view().chains, isSuspect));
   co_return Errno::OK;
 }

@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 
 #include "nameserver/blocks/damage_audit.h"
+#include "nameserver/cluster/store_blocks.h"
 #include "nameserver/session/base/tree_requests.h"
 #include "nameserver/session/snapshots/restored_blocks.h"
 
@@ -43,7 +44,10 @@ class IntegrityService {
   bool suspects(ChainId chain);
   Task<std::optional<Rpc::Integrity>> check(RowRange range, Rows rows, bool suspectedOnly);
   Task<ChainFindings> askChain(ChainId id, Rows rows);
+  bool isOffline(NodeId id);
   bool hasStoreDown(const ChainInfo& chain);
+  std::set<ErasureCode> codesOutOfReach(const ChainInfo& chain);  // too few of their stores are up
+  Task<Outcome<Rows>> rowsOutOfReach(ChainReplica head, Rows rows);  // REQUIRES: some, of its chain
 
   Env& env_;
   Queries& queries_;

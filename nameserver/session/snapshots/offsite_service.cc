@@ -27,6 +27,16 @@ HealthSentence mirrorBehind(const std::string& path, const MirrorInfo& mirror, T
           0};
 }
 
+HealthSentence mirrorPartial(const std::string& path, const MirrorInfo&, Time) {
+  return {false,
+          "MIRROR_PARTIAL",
+          "the mirror " + path + " lacks files that its source cannot read",
+          "a switch to it would lose their latest contents",
+          "each update asks for them again",
+          "`dfs mirror sync` lists them; restore or remove them at the source",
+          0};
+}
+
 HealthSentence backupOverdue(const std::string& path, const BackupJob& job, Time now) {
   auto what = "the backup \"" + job.name + "\" of " + path + " has not succeeded for " +
               durationText(job.ageSec(now));
@@ -175,6 +185,11 @@ std::vector<MirroredDirectory> OffsiteService::mirrored() {
 void OffsiteService::addHealth(std::vector<HealthSentence>& sentences) {
   // One sentence of each kind: the status lists them all.
   auto all = summary();
+  auto partial = all.mirrors;
+  std::erase_if(partial, [store = queries_.store()](auto& one) mutable {
+    auto last = meta::findSnapshot(store, one.second.snapshot);
+    return !last || !last->name.starts_with(kPartialPrefix);
+  });
   std::erase_if(all.mirrors, [&all](auto& one) { return !one.second.isBehind(all.now); });
   std::erase_if(all.backupJobs, [&all](auto& one) { return !one.second.isOverdue(all.now); });
   auto add = [&](auto& late, auto sentenceOf) {
@@ -185,6 +200,7 @@ void OffsiteService::addHealth(std::vector<HealthSentence>& sentences) {
       sentences.back().what += " (and " + std::to_string(late.size() - 1) + " more)";
   };
   add(all.mirrors, mirrorBehind);
+  add(partial, mirrorPartial);
   add(all.backupJobs, backupOverdue);
 }
 

@@ -86,6 +86,7 @@ void hidePaths(Json& sentence) {
   if (code == "SNAPSHOT_MISSED") what = "a scheduled snapshot failed";
   if (code == "POLICY_NOT_MET") what = "some data is not kept as its policy asks";
   if (code == "MIRROR_BEHIND") what = "a mirror has missed several updates";
+  if (code == "MIRROR_PARTIAL") what = "a mirror lacks files that its source cannot read";
   if (code == "BACKUP_OVERDUE") what = "the backup of a directory is overdue";
   sentence["what"] = what;
   auto confidential = sentence.value("confidential", Json::array());

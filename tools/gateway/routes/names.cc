@@ -1,9 +1,11 @@
 // MKCOL, DELETE, MOVE and COPY. Each is on disk before it is answered.
 
 #include "fuse-client/paths/likeness.h"
+#include "fuse-client/paths/loss_check.h"
 #include "fuse-client/paths/move_by_copy.h"
 #include "fuse-client/paths/new_file.h"
 #include "fuse-client/paths/recursive.h"
+#include "fuse-client/paths/tree_iterator.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/routes.h"
 #include "tools/gateway/routes/settings_observer.h"
@@ -143,6 +145,28 @@ Task<void> checkDestination(Call& call, Spot from, Names names, Spot to) {
   co_await refuseInside(call, to.directory, *from.inode);
 }
 
+Task<void> refuseLostFiles(Call& call, HeldInode from) {
+  // Before the destination is cleared for a copy of them.
+  LossCheck losses(call.tree.vfs());
+  bool suspects = co_await must(losses.suspectsLoss());
+  if (!suspects) co_return;
+  std::optional<TreeIterator> below;
+  if (from.isDirectory()) below.emplace(call.tree, from);
+  for (auto inode = from;;) {
+    auto integrity = co_await losses.known(*inode);
+    if (integrity.ok() && *integrity != Integrity::WHOLE)
+      refuse(
+          409,
+          "the source has files that cannot be read; nothing was replaced. Copy it to a free name");
+    if (!below) co_return;
+    auto next = co_await below->next();
+    if (next.err() == Errno::IO) refuse(Errno::IO);
+    if (!next.ok()) continue;  // the copy reports it
+    if (!*next) co_return;
+    inode = *(*next)->spot.inode;
+  }
+}
+
 Task<Response> moveByCopy(Call& call, Spot from, Names names, Spot to) {
   if (to.inode && !mayOverwrite(call)) refuseTaken();
   co_await checkRoomForCopy(call, *from.inode, to);
@@ -249,6 +273,7 @@ Task<Response> copyName(Call& call) {
   Response response(to.inode ? 204 : 201);
   to.expecting = expectedOfDestination(call);
   if (mustBeCleared(from, to)) {
+    if (options.contents || from.inode->isFile()) co_await refuseLostFiles(call, *from.inode);
     auto partial = co_await removeAll(call, names, to);
     if (partial) co_return kj::mv(*partial);
     to.inode.reset();

@@ -388,9 +388,11 @@ Task<void> MirrorWork::verify() {
                          copy + " equals the source's snapshot: " + entriesText(result.entries));
   }
   if (result.differences != 0) {
+    auto advice = result.lostAtSource == 0
+                      ? "`dfs mirror sync --full` repairs it"
+                      : "first restore or remove the files that the source has lost";
     failCommand(kExitFailed, copy + " differs from the source's snapshot in " +
-                                 entriesText(result.differences) +
-                                 "; `dfs mirror sync --full` repairs it");
+                                 entriesText(result.differences) + "; " + advice);
   }
 }
 
