@@ -327,6 +327,7 @@ struct Publish {
   pins @7 :Bool;             # it is open under a quota: if it has no name, the sender pins it (Q6)
   tellsHoles @8 :Bool;       # otherwise each row keeps the holes of the one that it replaces. Below format 9 there are none
   relocates @9 :Bool;        # the same bytes in other blocks: no time moves, and it is no write (J7). Ignored below format 15
+  accessed @10 :T.Time;      # if present, the holder has read the file then (M11). Ignored below format 17
 }
 
 struct Setxattr {

@@ -114,7 +114,8 @@ interface RaftPeer {
       -> (instance :UInt64, padding :Data);
   # The first call; throws unless the receiver is that member of that group. It carries addresses, because the receiver's log may not
   # name the sender yet. instance: random for each start, to tell a member from its clone. Padding is sent back, also by ping() (L3).
-  send @1 (message :RaftMessage) -> ();
+  send @1 (message :RaftMessage, answerLater :Bool) -> ();
+  # answerLater: the answer may wait for that of a later call.
   ping @2 (ping :RaftPing, padding :Data) -> (pong :RaftPong, padding :Data, cannotDial :Bool);
   # cannotDial: its last attempts at a new connection to the caller have failed.
 }

@@ -32,11 +32,12 @@ interface NameServer {
              version :UInt32, heard :T.Moment, remembers :UInt64, cluster :T.Uuid, names :Names,
              ownsDirectories :Bool, followsLeader :Bool, isCommand :Bool, reservesQuota :Bool,
              chargesHoles :Bool, programVersion :Text, recoveries :UInt32, predictsRestrictions :Bool,
-             obeysLimits :Bool, knowsPolicies :Bool)
+             obeysLimits :Bool, knowsPolicies :Bool, dropsNames :Bool, takesEarlyRecalls :Bool)
       -> (err :T.Errno, attach :UInt64, session :Session, leaseMs :UInt32, claimsWanted :Bool,
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
-          takesOrdered :Bool, restrictions :T.Restrictions, shares :LoadShares);
+          takesOrdered :Bool, restrictions :T.Restrictions, shares :LoadShares, sendsEarlyRecalls :Bool, ordersLinks :Bool,
+          publishesMany :Bool, commitsAccess :Bool);
   # fresh: the id was never used; it is put into the log before the answer. Otherwise the session is
   # continued; STALE: it has ended, attach anew with another id (S3). NOT_LEADER: `leader` is a hint.
   # `attach` numbers this connection of the session: calls through older ones are dropped (G1).
@@ -62,6 +63,10 @@ interface NameServer {
   # restrictions: of the caller's machine, empty if it has none; absent: the caller has no key.
   # obeysLimits: it keeps within `shares`, which are as in Session.renew.
   # knowsPolicies: it predicts no rename between different storage policies. Otherwise it gets no lease on a directory under one (J4).
+  # dropsNames: it knows the `entries` of Callback.drop.
+  # takesEarlyRecalls, sendsEarlyRecalls: with both, the reply that carries a grant acknowledges it (G5).
+  # ordersLinks: applyInOrder() takes links, at every later leader too, and a file's offered lease comes with its quota and policy.
+  # publishesMany: there is publishMany(), and applyInOrder() takes `publishes`. commitsAccess: Publish.accessed is applied.
 
   died @1 (session :UInt64) -> (err :T.Errno);
   # The process that had this session is no more, as its host has seen: the session ends now, as one that was silent for too long, and
@@ -80,10 +85,11 @@ interface Session {
   # isNew: made by applyInOrder(), and not answered yet: the inode may not be there.
 
   renew @1 (stalledChain :UInt32, load :LoadReport, sharesUsed :LoadShares) -> (err :T.Errno, leaseMs :UInt32, view :UInt64, now :T.Time, index :UInt64,
-                  drop :UInt64, room :Bool, activeMs :UInt64, shares :LoadShares);
+                  drop :UInt64, room :Bool, activeMs :UInt64, shares :LoadShares, syncsEverything :Bool);
   # stalledChain: one for which a request has waited for several seconds, or 0. activeMs: as in Moment.
   # The client counts its lease from when it sent this. STALE: the session has ended. now: as in attach.
   # index: of the moment, which has moved on. drop: the last that was sent; only who has handled it may go on answering from memory.
+  # syncsEverything: all that this leader has applied and will apply is on disk by then, so sync() has nothing to do (Y9).
   # room: new names find some, also such as come later by applyInOrder().
   # load: since the last one; absent from older clients, and if that was less than half a second ago.
   # shares: this client's part of each load limit; they replace the earlier ones. sharesUsed: in the time of `load`.
@@ -134,9 +140,23 @@ interface Session {
   # first + count, at most kRowsPerAnswerMax. Recalls another session's `exclusive` first. keep.attr: size and rows.
   # saved: nobody is recalled, and nothing may be kept. Only then the answer has the file's policy, blockBytes and coldAboveBytes (as in Admin.rows). Older name servers ignore it.
 
-  apply @7 (command :C.Command, forgot :List(UInt64), granted :List(Claim), own :Bool, wantsParent :Bool)
-      -> (err :T.Errno, outcome :C.Outcome, attr :T.Attr, parent :T.Attr, grant :Grant,
-          count :UInt64, keep :Keep, accessed :List(T.Attr), index :UInt64, parentGrant :UInt64);
+  apply @7 ApplyParams -> ApplyResults;
+  struct ApplyParams { command @0 :C.Command; forgot @1 :List(UInt64); granted @2 :List(Claim); own @3 :Bool; wantsParent @4 :Bool; }
+  struct ApplyResults {
+    err @0 :T.Errno;
+    outcome @1 :C.Outcome;
+    attr @2 :T.Attr;
+    parent @3 :T.Attr;
+    grant @4 :Grant;
+    count @5 :UInt64;
+    keep @6 :Keep;
+    accessed @7 :List(T.Attr);
+    index @8 :UInt64;
+    parentGrant @9 :UInt64;
+    source @10 :T.Attr;
+    sourceGrant @11 :UInt64;
+    renamed @12 :T.Attr;
+  }
   # One mutation. Recalls what it conflicts with, goes through the log, and is answered when it is
   # durable. The request id makes it happen once (repeat it after a reattach until it is answered).
   # attr: of the inode that the command concerns (created, linked, set), made fresh; parent: of its
@@ -145,7 +165,9 @@ interface Session {
   # that they stand for it is told by a drop. count: as in Keep, with this change. keep.name: of the directory's names, and `parent`.
   # granted: grants that came before, acknowledged as by granted(). accessed: after a command of that name, what of it may be kept.
   # index: of the moment, if this is not on the disk yet. own: as in lookup(), of the directory `parent`, by parentGrant.
-  # wantsParent: a setattr has a `parent` too (D6). Older name servers ignore it.
+  # renamed: after a rename within one directory, what has the new name. By keep.name it may be kept, and the old name is free.
+  # wantsParent: a setattr has a `parent` too, and a link the file's directory as `source`, likewise by sourceGrant (D6). Older name
+  # servers ignore it.
 
   acquire @8 (ino :UInt64, relocates :Bool) -> (err :T.Errno, grant :Grant, attr :T.Attr, rows :List(T.Row),
                                rowsComplete :Bool, count :UInt64);
@@ -197,14 +219,15 @@ interface Session {
   sync @22 (made :T.Moment) -> (err :T.Errno);
   # All that has been answered to anybody before this call is on the disk. IO: what was answered at `made` is no more.
 
-  applyInOrder @23 (commands :List(Ordered), keepTimes :Bool)
-      -> (err :T.Errno, outcomes :List(T.Errno), count :UInt64, index :UInt64, keep :Bool, batchMax :UInt32);
+  applyInOrder @23 (commands :List(Ordered), keepTimes :Bool, publishes :List(ApplyParams))
+      -> (err :T.Errno, outcomes :List(T.Errno), count :UInt64, index :UInt64, keep :Bool, batchMax :UInt32, published :List(ApplyResults));
   # Commands whose outcome the sender knows, and has told its programs: it holds exclusively what they touch, or has made it by one
   # before. They are applied in this order, with their own times, and wait for nobody. At most kOrderedMax at once; the next call comes
   # after the answer. outcomes: empty if all are OK. STALE there: not applied, for the sender does not hold what it takes.
   # count, index: as of apply(). keep: the sender may keep what it knows of all that they touch (M), and is told before it changes.
   # keepTimes: if a restricted sender's command is too old to keep its time (A22), none is applied, and err is AGAIN.
   # batchMax: if not 0, the leader is contended, and asks for no more commands than this in the next call.
+  # publishes, published: as in publishMany(), behind the commands and with their log write. No `published`: none was applied.
   struct Ordered {
     command @0 :C.Command;
     grant @1 :UInt64;    # with a create: `exclusive` on the new inode, by this number; 0: none
@@ -353,6 +376,9 @@ interface Session {
 
   metadataFormat @56 (credentials :T.Credentials) -> (err :T.Errno, format :UInt32);
   # For administrators, whose commands may raise it; else PERM.
+
+  publishMany @57 (calls :List(ApplyParams)) -> (err :T.Errno, replies :List(ApplyResults));
+  # At most kPublishesPerCallMax calls of apply() with a Publish, which do not depend on each other. Not for restricted clients.
 }
 
 struct DirectoryPolicy {
@@ -532,9 +558,11 @@ interface Callback {
   stillUsed @1 (inos :List(UInt64)) -> (used :List(UInt64));
   # Which of these the kernel has not forgotten, or is about to be answered with: they stay pinned.
   viewChanged @2 (version :UInt64) -> ();
-  drop @3 (count :UInt64, inos :List(UInt64)) -> ();
-  # About to change: answered when nothing is told from memory of them any more, neither attributes nor names in them. Empty: of anything.
-  # count: as in Keep.
+  drop @3 (count :UInt64, inos :List(UInt64), entries :List(Entry)) -> (dropped :List(UInt64));
+  # About to change: answered when nothing is told from memory of `inos` any more, neither attributes nor names in them, and of `entries`
+  # neither that name nor the directory's attributes. Both empty: of anything. count: as in Keep.
+  # dropped: directories of `entries` that it has dropped whole, and need not hear of again (M1).
+  struct Entry { directory @0 :UInt64; name @1 :Data; }
   prepareHandover @4 () -> ();
   # Another name server is about to lead (M7). Answered when the kernel caches no names; it gets none for a few seconds. Only a hint.
   recallLocks @5 (ino :UInt64) -> ();

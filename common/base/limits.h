@@ -25,7 +25,7 @@ static_assert(kXattrBytesMax >= kXattrValueBytesMax + kXattrListBytesMax);
 inline constexpr uint32_t kBlockBytes = 4u << 20;  // default size of a file's blocks
 inline constexpr uint32_t kUnitBytes = 4096;       // what one checksum covers
 inline constexpr uint32_t kUnitsPerBlock = kBlockBytes / kUnitBytes;
-inline constexpr uint32_t kUnitsPerGroup = 16;     // sums are stored in groups of this many units
+inline constexpr uint32_t kUnitsPerGroup = 16;  // sums are stored in groups of this many units
 inline constexpr uint32_t kWriteBytesMax = 1u << 20;
 inline constexpr uint32_t kReadBytesMax = 1u << 20;
 inline constexpr uint32_t kReadAheadBytes = kReadBytesMax;  // of the kernel, and of a page fault
@@ -56,18 +56,22 @@ inline constexpr uint32_t kHoldersPerCommandMax = 4096;
 
 // Sessions.
 inline constexpr uint32_t kAnswerWindow = 1024;  // stored answers a session; requests in flight
-inline constexpr uint32_t kOrderedMax = 512;     // commands of a client that were answered and are not sent yet
+inline constexpr uint32_t kOrderedMax =
+    512;  // commands of a client that were answered and are not sent yet
 static_assert(kOrderedMax <= kAnswerWindow / 2);
-inline constexpr uint32_t kBlockWindow = 1024;   // the same for block requests (C6)
+inline constexpr uint32_t kPublishesPerCallMax = 256;
+inline constexpr uint32_t kBlockWindow = 1024;  // the same for block requests (C6)
 inline constexpr uint32_t kSessionsMax = 65536;
-inline constexpr uint32_t kTermsKept = 4096;  // of the name server's history: each start is one (N6)
+inline constexpr uint32_t kTermsKept =
+    4096;  // of the name server's history: each start is one (N6)
 inline constexpr uint32_t kClaimsPerCallMax = 4096;
 inline constexpr uint32_t kCallsPerSessionMax = 2048;
-inline constexpr size_t kWatchesMax = 100'000;  // inodes of which one client remembers what it was told
+inline constexpr size_t kWatchesMax =
+    100'000;  // inodes of which one client remembers what it was told
 
 // File locks.
-inline constexpr uint32_t kLocksPerSessionMax = 65536;      // ranges
-inline constexpr uint32_t kLocksReserved = 32768;           // beyond those, for users with few
+inline constexpr uint32_t kLocksPerSessionMax = 65536;  // ranges
+inline constexpr uint32_t kLocksReserved = 32768;       // beyond those, for users with few
 inline constexpr uint32_t kLocksReservedPerUser = 1024;
 inline constexpr uint32_t kLockCallsPerSessionMax = 16384;  // that wait; more are asked for again
 inline constexpr uint32_t kDelegationsPerSessionMax =
@@ -84,10 +88,10 @@ inline constexpr uint64_t kCopyBytesMax = 16u << 20;
 // copied by the mount itself in one call of copy_file_range
 inline constexpr uint64_t kCloneBytesMin = 256u << 10;  // less is copied rather than shared
 inline constexpr uint64_t kMountMemory = 256 << 20;  // bytes, of a mount that was told nothing else
-inline constexpr uint32_t kBackgroundMax = 64;          // READs and WRITEs sent ahead, or of O_DIRECT
-inline constexpr uint32_t kDropThreadsMax = 64;         // files whose pages the kernel cannot forget yet
+inline constexpr uint32_t kBackgroundMax = 64;       // READs and WRITEs sent ahead, or of O_DIRECT
+inline constexpr uint32_t kDropThreadsMax = 64;  // files whose pages the kernel cannot forget yet
 inline constexpr uint32_t kAccessesPerCommandMax = 256;
-inline constexpr size_t kAccessesWaitingMax = 65536;    // inodes whose times wait to be told
+inline constexpr size_t kAccessesWaitingMax = 65536;  // inodes whose times wait to be told
 
 // Answers.
 inline constexpr uint32_t kRowsPerAnswerMax = 1024;
@@ -105,7 +109,8 @@ inline constexpr uint32_t kKeepMinAgeSec = 60;  // what has stood for less is no
 inline constexpr uint32_t kKeepRulesMax = 4096;
 inline constexpr uint32_t kPastPerCommandMax = 1024;
 inline constexpr uint32_t kVersionsPerAnswerMax = 256;
-inline constexpr uint32_t kVersionRowsMax = 1u << 18;  // a larger file that is cut leaves no version
+inline constexpr uint32_t kVersionRowsMax = 1u
+                                            << 18;  // a larger file that is cut leaves no version
 
 // Quotas and snapshots.
 inline constexpr uint32_t kQuotasMax = 65536;

@@ -61,6 +61,8 @@ enum class Feature : uint8_t {
   OUTAGE_RECORDS,
   SCOPED_CAPABILITIES,
   FORCED_DRAINS,
+  ORDERED_LINKS,
+  ACCESS_IN_COMMITS,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -106,6 +108,8 @@ constexpr uint32_t firstFormatWith(Feature feature) {
     case Feature::OUTAGE_RECORDS:
     case Feature::SCOPED_CAPABILITIES:
     case Feature::FORCED_DRAINS:
+    case Feature::ORDERED_LINKS:
+    case Feature::ACCESS_IN_COMMITS:
       return 17;
   }
   return UINT32_MAX;

@@ -51,7 +51,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "StorageDaemon", "read write sync readSmall writeSmall update"},
     {Access::CLIENT, "NameDoor", "admin"},
     {Access::CLIENT, "Admin", "status view stripes resolve rows paths locks load"},
-    {Access::CLIENT, "Session", "delegateLocks returnLocks"},
+    {Access::CLIENT, "Session", "delegateLocks returnLocks publishMany"},
     {Access::CLIENT, "StoreDoor", "via"},
     {Access::SERVER, "NameDoor", "registry raft relayed"},
     {Access::SERVER, "Security", "invite revoke status prepare close rotate phrase token rename"},

@@ -5,6 +5,8 @@
 // A call that has returned results without capabilities holds only its id at the peer. The message that uses the id again follows the
 // `Finish` in order. Any other `Finish` cancels a call or releases something, and must go at once.
 //
+// The successful `Return` of a Raft message can wait too, if its sender has said so.
+//
 // Thread: the loop's. Owner: one connection, which shows it every message in both directions.
 
 #include <capnp/rpc.capnp.h>
@@ -19,9 +21,12 @@ class FinishFilter {
   bool mayDefer(capnp::rpc::Message::Reader outgoing);
 
  private:
-  bool take(uint32_t question);
+  using Questions = std::bitset<1024>;  // by id; the lowest free id is used first
 
-  std::bitset<1024> returned_;  // by question id; the lowest free id is used first
+  static bool take(Questions& from, uint32_t question);
+
+  Questions returned_;  // of this side
+  Questions patient_;   // of the peer, whose answers may wait
 };
 
 }  // namespace dfs

@@ -5,8 +5,10 @@
 #include "common/net/outgoing_message.h"
 #include "common/net/rpc_network.h"
 #include "common/net/wire.h"
+#include "rpc-schema/group.capnp.h"
 #include "rpc-schema/storage.capnp.h"
 
+#include <capnp/schema.h>
 #include <gtest/gtest.h>
 #include <kj/async-io.h>
 
@@ -135,6 +137,30 @@ TEST(FinishFilter, ACancellationGoesAtOnce) {
   }
   rpc.scope.poll();
   EXPECT_EQ(rpc.writes, 2U);
+}
+
+TEST(FinishFilter, OnlyARaftMessageThatAllowsItIsAnsweredLater) {
+  for (bool allows : {false, true}) {
+    for (bool fails : {false, true}) {
+      capnp::MallocMessageBuilder callMessage, returnMessage;
+      auto call = callMessage.initRoot<capnp::rpc::Message>();
+      call.initCall().setInterfaceId(capnp::typeId<schema::RaftPeer>());
+      call.getCall().setMethodId(
+          capnp::Schema::from<schema::RaftPeer>().getMethodByName("send").getOrdinal());
+      call.getCall()
+          .initParams()
+          .getContent()
+          .initAs<schema::RaftPeer::SendParams>()
+          .setAnswerLater(allows);
+      auto answer = returnMessage.initRoot<capnp::rpc::Message>();
+      answer.initReturn().initResults();
+      if (fails) answer.getReturn().initException();
+      FinishFilter filter;
+      filter.received(call);
+      EXPECT_EQ(filter.mayDefer(answer), allows && !fails);
+      EXPECT_FALSE(filter.mayDefer(answer));
+    }
+  }
 }
 
 TEST(FinishFilter, AReturnThatCrossedItsCancellationSaysNothingOfTheNextCall) {

@@ -18,13 +18,14 @@ std::vector<std::string> visibleXattrs(std::vector<std::string> names, bool trus
 }  // namespace
 
 Xattrs::Xattrs(Session& session, KernelCache& kernel, MetadataCache& cache, Mutations& mutations,
-               MetadataClient& metadata, FileTable& files, kj::TaskSet& tasks)
+               MetadataClient& metadata, FileTable& files, FileLeases& leases, kj::TaskSet& tasks)
     : session_(session),
       kernel_(kernel),
       cache_(cache),
       mutations_(mutations),
       metadata_(metadata),
       files_(files),
+      leases_(leases),
       tasks_(tasks) {}
 
 kj::Promise<Errno> Xattrs::set(InodeId ino, std::string name, kj::Array<kj::byte> value,
@@ -135,7 +136,20 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> Xattrs::cachedOrFetched(InodeId ino, s
     if (!*value) return Result(Errno::NO_DATA);
     return Result(kj::heapArray<kj::byte>(asBytes(**value)));
   }
+  // The kernel asks this before a write. A writer that has lost the lease will need it again (G11).
+  auto* file = files_.find(ino);
+  if (name == kCapabilityName && file != nullptr && file->isOpenForWrite() && !file->held() &&
+      file->lease().wasRecalled())
+    return getCapabilityForWrite(kj::addRef(*file));
   return fetch(ino, kj::mv(name));
+}
+
+Task<Outcome<kj::Array<kj::byte>>> Xattrs::getCapabilityForWrite(kj::Own<File> file) {
+  {
+    auto leased = co_await leases_.acquire(*file);
+    if (leased.ok() && file->lacksCapability() && session_.leaseValid()) co_return Errno::NO_DATA;
+  }
+  co_return co_await fetch(file->ino(), std::string(kCapabilityName));
 }
 
 Task<Outcome<kj::Array<kj::byte>>> Xattrs::fetch(InodeId ino, std::string name) {

@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: Client.
 
 #include "common/posix/acl.h"
+#include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/metadata_cache.h"
@@ -16,7 +17,7 @@ namespace dfs {
 class Xattrs {
  public:
   Xattrs(Session& session, KernelCache& kernel, MetadataCache& cache, Mutations& mutations,
-         MetadataClient& metadata, FileTable& files, kj::TaskSet& tasks);
+         MetadataClient& metadata, FileTable& files, FileLeases& leases, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Xattrs);
 
   // As the Vfs's. Changes run to their end even if the promise is dropped.
@@ -33,6 +34,7 @@ class Xattrs {
  private:
   kj::Promise<Outcome<kj::Array<kj::byte>>> cachedOrFetched(InodeId ino, std::string name);
   Task<Outcome<kj::Array<kj::byte>>> getAclForKernel(InodeId ino, std::string name);
+  Task<Outcome<kj::Array<kj::byte>>> getCapabilityForWrite(kj::Own<File> file);
   bool isWatched(InodeId ino);  // another mount cannot change it without telling this one
   Task<Errno> change(InodeId ino, Mutations::Fill fill);
   Task<Outcome<std::vector<std::string>>> fetchList(InodeId ino, bool trusted);
@@ -43,6 +45,7 @@ class Xattrs {
   Mutations& mutations_;
   MetadataClient& metadata_;
   FileTable& files_;
+  FileLeases& leases_;
   kj::TaskSet& tasks_;
 };
 

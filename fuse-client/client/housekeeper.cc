@@ -14,7 +14,7 @@ constexpr uint64_t kBytesPerFile = 2'000;
 
 Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
                          LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs,
-                         kj::TaskSet& tasks, uint64_t memoryBytes)
+                         uint64_t memoryBytes)
     : env_(env),
       oplog_(oplog),
       files_(files),
@@ -23,7 +23,6 @@ Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks,
       recalls_(recalls),
       readAhead_(readAhead),
       refs_(refs),
-      tasks_(tasks),
       memoryBytes_(memoryBytes) {}
 
 Task<void> Housekeeper::run() {
@@ -47,8 +46,7 @@ void Housekeeper::sweep() {
     if (!journal.empty()) unsavedSinceMs = kj::min(unsavedSinceMs, journal.firstMs());
     bool due = file->held() && !file->recovering() && file->dirty() &&
                now >= file->contents().dirtySinceMs() + kPublishAfterMs - kPublishEarlyMs;
-    if (due && file->publishing().idle())
-      tasks_.add(flusher_.publish(kj::addRef(*file)).ignoreResult());  // the file keeps its errors
+    if (due && file->publishing().idle()) flusher_.publishInBackground(*file);
     if (!file->idle()) continue;
     bool unused = now >= file->lastUsedMs() + (tight ? kTightReleaseMs : kIdleReleaseMs);
     if (unused && file->held()) recalls_.releaseIdle(*file);

@@ -17,8 +17,7 @@ namespace dfs {
 class Housekeeper {
  public:
   Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
-              LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs, kj::TaskSet& tasks,
-              uint64_t memoryBytes);
+              LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs, uint64_t memoryBytes);
   KJ_DISALLOW_COPY(Housekeeper);
 
   Task<void> run();  // for ever
@@ -34,7 +33,6 @@ class Housekeeper {
   LeaseRecalls& recalls_;
   ReadAhead& readAhead_;
   InodeRefs& refs_;
-  kj::TaskSet& tasks_;
   const uint64_t memoryBytes_;
 };
 

@@ -23,7 +23,8 @@ struct SessionAlone : SessionListener, kj::TaskSet::ErrorHandler {
   void ended(SessionId) override { events += "ended "; }
   void recall(InodeId, uint64_t) override {}
   std::vector<InodeId> stillUsed(const std::vector<InodeId>&) override { return {}; }
-  kj::Promise<void> invalidate(schema::Callback::DropParams::Reader) override {
+  kj::Promise<void> invalidate(schema::Callback::DropParams::Reader,
+                               schema::Callback::DropResults::Builder) override {
     return note("invalidate");
   }
   kj::Promise<void> report(InodeId, uint64_t, schema::Callback::ReportResults::Builder) override {

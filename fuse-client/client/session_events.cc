@@ -64,8 +64,11 @@ std::vector<InodeId> SessionEvents::stillUsed(const std::vector<InodeId>& inos) 
   return refs_.stillUsed(inos);
 }
 
-kj::Promise<void> SessionEvents::invalidate(schema::Callback::DropParams::Reader what) {
-  cache_.invalidate(what);
+kj::Promise<void> SessionEvents::invalidate(schema::Callback::DropParams::Reader what,
+                                            schema::Callback::DropResults::Builder results) {
+  auto dropped = cache_.invalidate(what);
+  auto list = results.initDropped(dropped.size());
+  for (unsigned i = 0; i < list.size(); ++i) list.set(i, dropped[i].value);
   return kernel_.invalidated();
 }
 

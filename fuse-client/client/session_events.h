@@ -41,7 +41,8 @@ class SessionEvents final : public SessionListener {
   void ended(SessionId session) override;
   void recall(InodeId ino, uint64_t sequence) override;
   std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos) override;
-  kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what) override;
+  kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what,
+                               schema::Callback::DropResults::Builder results) override;
   kj::Promise<void> report(InodeId ino, uint64_t sequence,
                            schema::Callback::ReportResults::Builder results) override {
     return recalls_.report(ino, sequence, results);

@@ -96,6 +96,7 @@ void File::closed(FileHandle handle, int flags) {
   handles_.erase(handle);
   kernel_->closed(flags);
   errors_.released(handle);
+  if (handles_.empty()) ioAtClose_ = io_->begun();
 }
 
 void File::loseData(kj::StringPtr why, Errno err) {

@@ -33,7 +33,7 @@ class File final : public kj::Refcounted {
   void learnBlockBytes(uint32_t bytes) { blockBytes_ = blockBytes_ == 0 ? bytes : blockBytes_; }
   void touch() { lastUsedMs_ = side_.clock.bootMs(); }
   uint64_t lastUsedMs() const { return lastUsedMs_; }
-  bool idle() const;  // clean, and nothing is in progress
+  bool idle() const;                                       // clean, and nothing is in progress
   void save(schema::ClientState::File::Builder to) const;  // REQUIRES: idle()
   void restore(schema::ClientState::File::Reader from);
 
@@ -108,7 +108,8 @@ class File final : public kj::Refcounted {
   uint32_t rollbacks() const { return rollbacks_; }  // to the published contents (Y13)
   bool hasRolledBackIo() const {
     return io_->anyBefore(rolledBackAt_);
-  }                     // in progress since before the last
+  }  // in progress since before the last
+  bool isUntouchedSinceClose() const { return ioAtClose_ == io_->begun(); }  // no read or write
   void fenceHandles();  // nothing is lost, but the open ones must not write any more
   struct CrashRisk {
     bool losesWrites = false, failsSync = false;
@@ -182,6 +183,7 @@ class File final : public kj::Refcounted {
   WriteErrors errors_;
   uint32_t losses_ = 0;
   uint32_t rollbacks_ = 0;
+  uint64_t ioAtClose_ = 0;     // PendingIo::begun() when its last handle was closed
   uint64_t rolledBackAt_ = 0;  // PendingIo::begun()
   CrashRisk recordedRisk_;
 

@@ -6,6 +6,9 @@ namespace dfs {
 namespace {
 
 constexpr size_t kFilesAtOnce = 256;  // that are saved: they share the syncs of their stores
+constexpr uint64_t kSyncStreakMs = 1'000;
+constexpr uint64_t kNeighborSpan =
+    2'048;  // of inode numbers; files that were made together are close
 
 }  // namespace
 
@@ -50,9 +53,38 @@ Task<Errno> FileSyncer::fsyncOnce(InodeId ino, bool dataOnly) {
   auto file = kj::addRef(*found);
   file->markSynced();
   files_.recentWrites().forget(ino);  // a program that verifies its data reads what the stores have
-  oplog_.hurry();                     // its making, say, while the stores sync
-  co_await file->io().doneForSync(Which::WRITES);
-  co_return co_await flusher_.makeDurable(kj::mv(file), dataOnly);
+  bool mayOmitCommit = dataOnly && !oplog_.isNew(ino) && file->contents().onlyOverwritten() &&
+                       file->growthWith(0, 0) == 0;
+  if (mayOmitCommit) {
+    oplog_.hurry();  // while the stores sync
+  } else {
+    oplog_.commitFollows();
+  }
+  kj::Promise<void> written = file->io().doneForSync(Which::WRITES);
+  auto err = Errno::OK;
+  if (!dataOnly && flusher_.mayCommitTimesFirst(*file))
+    err = co_await flusher_.commitTimes(kj::addRef(*file));
+  co_await kj::mv(written);
+  auto rest = co_await flusher_.makeDurable(kj::mv(file), dataOnly);
+  co_return err == Errno::OK ? rest : err;
+}
+
+void FileSyncer::commitNeighbors(InodeId ino) {
+  auto isUnsaved = [](File& file) {
+    return file.held() && !file.recovering() && (file.dirty() || !file.io().idle()) &&
+           file.publishing().idle() && file.isUntouchedSinceClose();
+  };
+  auto* synced = files_.find(ino);
+  if (synced == nullptr || !isUnsaved(*synced)) return;
+  auto now = session_.clock().bootMs();
+  if (now >= std::exchange(streakEndsMs_, now + kSyncStreakMs)) return;
+  auto near = files_.all(InodeId(ino.value - std::min(ino.value, kNeighborSpan)),
+                         InodeId(ino.value + kNeighborSpan));
+  std::erase_if(
+      near, [&](File* file) { return file->isOpen() || file->unlinked() || !isUnsaved(*file); });
+  std::stable_partition(near.begin(), near.end(), [ino](File* file) { return file->ino() > ino; });
+  near.resize(std::min(near.size(), kFilesAtOnce));
+  for (auto* file : near) flusher_.publishInBackground(*file);
 }
 
 bool FileSyncer::takeLostChange(InodeId ino, FileHandle handle, bool isRoot) {

@@ -19,6 +19,8 @@ class FileSyncer {
   KJ_DISALLOW_COPY(FileSyncer);
 
   Task<Errno> fsync(InodeId ino, bool dataOnly);  // leaves earlier losses to the caller
+  void commitNeighbors(InodeId ino);
+  // Before a program's fsync of that file. If it syncs one closed file after the other, others like them are committed in the background (Y4).
   bool takeLostChange(InodeId ino, FileHandle handle, bool isRoot);
   // Whether an fsync through that handle of a file or directory, if any, must report a lost metadata change (Y14).
 
@@ -43,6 +45,7 @@ class FileSyncer {
   FileTable& files_;
   Flusher& flusher_;
   std::map<InodeId, ReportedLoss> reported_;
+  uint64_t streakEndsMs_ = 0;  // bootMs
 };
 
 }  // namespace dfs

@@ -23,12 +23,34 @@ kj::Promise<Errno> Flusher::publish(kj::Own<File> file) {
   return detached(tasks_, kj::mv(work));
 }
 
+void Flusher::publishInBackground(File& file) {
+  tasks_.add(publish(kj::addRef(file)).ignoreResult());
+}
+
+bool Flusher::mayCommitTimesFirst(File& file) {
+  // A wrong guess costs a commit, and nothing else.
+  const auto& contents = file.contents();
+  if (!contents.metadataDurable() || !contents.mtimeDirty() || !contents.onlyOverwritten() ||
+      file.io().idle() || !file.knowsEarlyWrites() ||
+      file.answeredSize() != contents.publishedSize())
+    return false;
+  auto isShared = [&](const auto& range) {
+    auto row = contents.map().rows().find(range.first / contents.map().blockBytes());
+    return row == contents.map().rows().end() || row->second.shared;
+  };
+  return file.growthWith(0, 0) == 0 && std::ranges::none_of(file.io().earlyWrites(), isShared);
+}
+
+kj::Promise<Errno> Flusher::commitTimes(kj::Own<File> file) {
+  return detached<Errno>(tasks_, publishNow(kj::mv(file), true));
+}
+
 kj::Promise<void> Flusher::commitCharged(InodeId quota) {
   files_.window().hurry();
   for (auto* file : files_.all()) {
     auto& contents = file->contents_;
     if (contents.quota() == quota && contents.isCharged() && file->publishing().idle())
-      tasks_.add(publish(kj::addRef(*file)).ignoreResult());  // the file keeps its errors
+      publishInBackground(*file);
   }
   return oplog_.caughtUp();
 }
@@ -50,7 +72,7 @@ Task<Errno> Flusher::publishForName(kj::Own<File> file) {
 }
 
 Task<Errno> Flusher::publishAnswered(kj::Own<File> file) {
-  oplog_.hurry();  // the commit will follow these, so they go while the stores work
+  if (file->dirty() || !file->io().idle()) oplog_.commitFollows();
   co_await file->io().doneForSync(Which::EARLY);
   auto err = co_await publishNow(kj::mv(file), true);
   co_return err;
@@ -66,7 +88,10 @@ Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
   // What is published was there before the sync began: later writes are the next one's.
   auto pending = contents.beginPublish();
   auto mtime = pending.mtime;
-  auto err = co_await guard.wait(publishPending(guard, pending, mtime));
+  bool isInPlace = pending.rows.empty() && pending.size == contents.publishedSize();
+  auto work =
+      isInPlace ? publishTimes(guard, pending, mtime) : publishPending(guard, pending, mtime);
+  auto err = co_await guard.wait(kj::mv(work));
   if (!guard.valid()) co_return err;
   if (err == Errno::OK) {
     if (contents.endPublish(pending, mtime)) tasks_.add(kernel_.invalidateFile(file->ino()));
@@ -106,13 +131,37 @@ Errno Flusher::rollBack(File& file, kj::StringPtr why) {
   return Errno::IO;
 }
 
+bool Flusher::mayCarryAccess(InodeId ino) {
+  return session_.leader().commitsAccess && accesses_.mayCarry(ino);
+}
+
+kj::Promise<void> Flusher::accessSent(InodeId ino) {
+  // What was read before a commit has an earlier time.
+  if (mayCarryAccess(ino)) return kj::READY_NOW;
+  return accesses_.known(ino);
+}
+
+Task<Errno> Flusher::publishTimes(LeaseGuard& guard, const Contents::Publish& pending,
+                                  Time& mtime) {
+  // The commit names nothing that the stores could lose, so it need not wait for them (Y4).
+  auto syncing = attempt<Errno>(syncStores(guard)).eagerlyEvaluate(nullptr);
+  auto err = co_await guard.wait(accessSent(guard.file().ino()));
+  if (err == Errno::OK) err = co_await sendRows(guard, pending, {}, pending.size, mtime);
+  auto synced = co_await kj::mv(syncing);
+  KJ_IF_MAYBE(failure, synced.failure) kj::throwFatalException(kj::mv(*failure));
+  co_return err == Errno::OK ? KJ_ASSERT_NONNULL(synced.value) : err;
+}
+
 Task<Errno> Flusher::publishPending(LeaseGuard& guard, const Contents::Publish& pending,
                                     Time& mtime) {
-  // What was read before this has an earlier time. It is sent while the stores sync.
-  auto accessed = accesses_.known(guard.file().ino());
+  auto ino = guard.file().ino();
+  bool carriesAccess = mayCarryAccess(ino);
+  auto accessed = accessSent(ino);  // while the stores sync
   auto err = co_await guard.wait(syncStores(guard));
   auto status = co_await guard.wait(kj::mv(accessed));
   if (err != Errno::OK || status != Errno::OK) co_return err != Errno::OK ? err : status;
+  if (carriesAccess && !mayCarryAccess(ino)) err = co_await guard.wait(accesses_.known(ino));
+  if (err != Errno::OK) co_return err;
 
   const auto& contents = guard.file().contents();
   Rows left = pending.rows;
@@ -139,8 +188,12 @@ kj::Promise<Errno> Flusher::sendRows(LeaseGuard& guard, const Contents::Publish&
   file.countPublish();
   contents.sendingPart(size, pending.mtime);
   bool pins = contents.quota() && file.isOpen();
+  std::unique_ptr<Accesses::Carried> access;
+  if (mayCarryAccess(file.ino()))
+    access = std::make_unique<Accesses::Carried>(accesses_, file.ino());
   auto fill = [&](schema::Command::Builder command) {
     auto to = command.getDo().initPublish();
+    if (access) toWire(access->at(), to.initAccessed());
     to.setIno(file.ino().value);
     to.setSize(size);
     toWire(pending.mtime, to.initMtime());
@@ -152,7 +205,9 @@ kj::Promise<Errno> Flusher::sendRows(LeaseGuard& guard, const Contents::Publish&
     for (size_t i = 0; i < rows.size(); ++i) toWire(rows[i].index, rows[i].row, list[i]);
   };
   auto sent = mutations_.apply(fill, file.lease().era());
-  return sent.then([this, &guard, &file, &contents, &mtime, rows, size, pins](Applied&& applied) {
+  return sent.then([this, &guard, &file, &contents, &mtime, rows, size, pins,
+                    access = kj::mv(access)](Applied&& applied) {
+    if (access && applied.err == Errno::OK) access->committed();
     if (!guard.valid()) return Errno::IO;
     if (applied.err != Errno::OK) {
       KJ_LOG(WARNING, "a file's metadata could not be committed", file.ino(), nameOf(applied.err));
@@ -208,7 +263,9 @@ Task<Errno> Flusher::saveBytes(kj::Own<File> file) {
 }
 
 Task<Errno> Flusher::makeDurable(kj::Own<File> file, bool dataOnly) {
-  if (dataOnly && mayLeaveMetadata(*file)) co_return co_await saveInPlace(kj::addRef(*file));
+  bool needsTimes = !dataOnly && file->contents().mtimeDirty();
+  if (!needsTimes && file->held() && mayLeaveMetadata(*file))
+    co_return co_await saveInPlace(kj::addRef(*file));
   auto publishes = file->publishes();
   auto err = co_await publish(kj::addRef(*file));
   // One that was sent since is on the disk with all that came before it.

@@ -2,7 +2,7 @@
 // Makes a file's writes durable and visible: syncs the stores, then publishes block list, size and mtime to the name server (Y1 to Y4).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: nothing is published before it is synced. If the stores have lost a write, the file is rolled back (Y13).
+// Invariant: no row or size is published before it is synced. If the stores have lost a write, the file is rolled back (Y13).
 
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/lease_guard.h"
@@ -27,6 +27,9 @@ class Flusher final : public QuotaCredits::Listener {
 
   kj::Promise<Errno> publish(kj::Own<File> file);
   // All writes that were answered before this call. Runs to its end even if the promise is dropped. Does nothing without the lease.
+  void publishInBackground(File& file);  // the file keeps its errors
+  bool mayCommitTimesFirst(File& file);  // the writes in flight only overwrite, as far as is known
+  kj::Promise<Errno> commitTimes(kj::Own<File> file);  // as publish(), but beside these writes
   kj::Promise<void> commitCharged(InodeId quota) override;
   Task<Errno> publishNow(kj::Own<File> file, bool lock);
   // Does not wait for writes in flight. lock: false if the caller holds the commit lock.
@@ -46,8 +49,11 @@ class Flusher final : public QuotaCredits::Listener {
 
   Task<Errno> publishAnswered(kj::Own<File> file);
   Errno rollBack(File& file, kj::StringPtr why);  // and returns the error for its caller
+  bool mayCarryAccess(InodeId ino);
+  kj::Promise<void> accessSent(InodeId ino);  // unless the commit carries it
   // These REQUIRE the commit lock, and are awaited through their guard.
   Task<Errno> syncStores(LeaseGuard& guard);
+  Task<Errno> publishTimes(LeaseGuard& guard, const Contents::Publish& pending, Time& mtime);
   Task<Errno> publishPending(LeaseGuard& guard, const Contents::Publish& pending, Time& mtime);
   // mtime: becomes the name server's.
   kj::Promise<Errno> sendRows(LeaseGuard& guard, const Contents::Publish& pending, Rows rows,

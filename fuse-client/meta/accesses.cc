@@ -97,6 +97,10 @@ void Accesses::accessed(InodeId ino) {
   read.ctime = found->second;
   read.isLeased |= KJ_ASSERT_NONNULL(listener_).isExclusive(ino);
   if (rule_ != AccessTimes::STRICT) due_.erase(found);
+  enqueue(ino);
+}
+
+void Accesses::enqueue(InodeId ino) {
   if (untold_.insert(ino).second) order_.push_back(ino);
   if (!std::exchange(running_, true)) tasks_.add(tellAll());
 }
@@ -105,7 +109,7 @@ Task<void> Accesses::tellAll() {
   KJ_DEFER(running_ = false; untold_.clear(); order_.clear(); told_.wake());
   while (!untold_.empty()) {
     co_await gather();
-    co_await tellSome();
+    if (!untold_.empty()) co_await tellSome();
   }
 }
 
@@ -135,16 +139,38 @@ Task<void> Accesses::tellSome() {
 }
 
 void Accesses::finishTelling() {
-  for (auto ino : std::exchange(telling_, {})) {
-    if (!pending(ino) && reads_.at(ino).isForgotten) reads_.erase(ino);
-  }
+  for (auto ino : std::exchange(telling_, {})) dropIfForgotten(ino);
   ++rounds_;
   told_.wake();
 }
 
+void Accesses::dropIfForgotten(InodeId ino) {
+  if (!pending(ino) && reads_.at(ino).isForgotten) reads_.erase(ino);
+}
+
+bool Accesses::mayCarry(InodeId ino) const {
+  return untold_.contains(ino) && !telling_.contains(ino) && !carried_.contains(ino) &&
+         reads_.at(ino).isLeased;
+}
+
+Accesses::Carried::Carried(Accesses& owner, InodeId ino)
+    : owner_(owner), ino_(ino), at_(owner.reads_.at(ino).at) {
+  owner.untold_.erase(ino);
+  std::erase(owner.order_, ino);
+  owner.carried_.insert(ino);
+}
+
+Accesses::Carried::~Carried() noexcept(false) {
+  owner_.carried_.erase(ino_);
+  if (!isCommitted_) owner_.enqueue(ino_);
+  owner_.dropIfForgotten(ino_);
+  owner_.told_.wake();
+}
+
 bool Accesses::pending(kj::Maybe<InodeId> ino) const {
-  KJ_IF_MAYBE(one, ino) return untold_.count(*one) != 0 || telling_.count(*one) != 0;
-  return !untold_.empty() || !telling_.empty();
+  KJ_IF_MAYBE(one, ino)
+    return untold_.contains(*one) || telling_.contains(*one) || carried_.contains(*one);
+  return !untold_.empty() || !telling_.empty() || !carried_.empty();
 }
 
 kj::Promise<void> Accesses::known(InodeId ino) {

@@ -40,6 +40,23 @@ class Accesses {
     virtual bool isExclusive(InodeId ino) = 0;  // this mount has a lease that is not recalled
   };
 
+  class Carried {
+    // A pending time that a file's commit takes along. Without committed() it is sent later.
+   public:
+    Carried(Accesses& owner, InodeId ino);  // REQUIRES: mayCarry()
+    ~Carried() noexcept(false);
+    KJ_DISALLOW_COPY(Carried);
+
+    Time at() const { return at_; }
+    void committed() { isCommitted_ = true; }
+
+   private:
+    Accesses& owner_;
+    const InodeId ino_;
+    const Time at_;
+    bool isCommitted_ = false;
+  };
+
   Accesses(Clock& clock, AccessTimes rule, bool ofDirectories);
   void setListener(Listener& listener) { listener_ = listener; }  // before the first access
 
@@ -57,6 +74,7 @@ class Accesses {
   void leasesLost();
   void willBeSet(InodeId ino);                 // by a program, after known()
   bool pending(kj::Maybe<InodeId> ino) const;  // null: any
+  bool mayCarry(InodeId ino) const;            // it is pending under a lease, and not being sent
   kj::Promise<void> known(InodeId ino);
   kj::Promise<void> allKnown();
 
@@ -69,6 +87,8 @@ class Accesses {
     bool isForgotten = false;  // by the kernel
   };
 
+  void enqueue(InodeId ino);
+  void dropIfForgotten(InodeId ino);
   Task<void> tellAll();
   Task<void> gather();
   void finishTelling();
@@ -84,7 +104,7 @@ class Accesses {
       reads_;  // the last of each inode, while that is pending or the kernel knows it
   std::set<InodeId> untold_;
   std::deque<InodeId> order_;  // of these, as they came
-  std::set<InodeId> telling_;
+  std::set<InodeId> telling_, carried_;
   bool anyShown_ = false;  // of untold_
   uint64_t rounds_ = 0;
   bool running_ = false;

@@ -37,7 +37,7 @@ DirectoryLeases::Question::Question(DirectoryLeases& leases, schema::Command::Re
                                     bool wants)
     : leases_(leases),
       wants_(wants && leases.hasRoom()),
-      wantsParent_(wants_ && leases.run_.isLong() && leases.lacksLeaseForSetattr(command.getDo())),
+      wantsParent_(wants_ && leases.run_.isLong() && leases.subjectWithoutLease(command.getDo())),
       era_(leases.session_.era()) {
   ++leases_.questions_;
 }
@@ -73,13 +73,17 @@ void DirectoryLeases::Question::take(schema::Attr::Reader attr, uint64_t sequenc
   // An acquire gets the same grant. Returned from here, it would go without the file's writes.
   if (leases_.fileLeases_.isInUse(ino)) return;
   leases_.noteGrant(attr);
-  if (attr.getKind() == schema::Kind::FILE) return leases_.put(ino, sequence, in);
-  leases_.adopt(attr, sequence);
+  if (attr.getKind() != schema::Kind::FILE) return leases_.adopt(attr, sequence);
+  leases_.put(ino, sequence, in);
+  leases_.all_[ino].linkRule = leases_.linkRuleOf(attr);
 }
 
 void DirectoryLeases::Question::answered(schema::Session::ApplyResults::Reader answer) {
   take(answer.getParent(), answer.getParentGrant(), InodeId());
-  if (wantsParent_) leases_.runDirectory_ = InodeId(answer.getParent().getIno());
+  take(answer.getSource(), answer.getSourceGrant(), InodeId());
+  if (wantsParent_)
+    leases_.runDirectory_ =
+        InodeId((answer.hasSource() ? answer.getSource() : answer.getParent()).getIno());
 }
 
 void DirectoryLeases::Question::answered(schema::Session::LookupResults::Reader answer) {
@@ -106,6 +110,7 @@ void DirectoryLeases::adoptIdleFile(InodeId file, uint64_t sequence) {
   kernel_.invalidateForOthers(file);  // what it has may rest on the lease alone (V5, V8)
   put(file, sequence, InodeId());
   all_[file].isIdleFile = true;
+  if (auto* rule = fileLeases_.linkRule(file)) all_[file].linkRule = *rule;
 }
 
 bool DirectoryLeases::holdsIdleFile(InodeId ino) {
@@ -276,6 +281,7 @@ kj::Maybe<kj::Promise<void>> DirectoryLeases::accessesSent(schema::Command::Read
 void DirectoryLeases::noteGrant(schema::Attr::Reader attr) {
   InodeId ino(attr.getIno());
   accesses_.leaseGranted(ino, fromWire(attr.getCtime()));
+  if (auto* rule = fileLeases_.linkRule(ino)) *rule = linkRuleOf(attr);
   // A listing may have brought a new file's lease before the reply to its create did.
   auto* offered = find(ino);
   if (offered != nullptr && !offered->leaving && attr.getKind() == schema::Kind::FILE)
@@ -342,11 +348,44 @@ Task<void> DirectoryLeases::fetchAcl(InodeId directory) {
   if (acl.ok()) one->defaultAcl = std::make_shared<const Acl>(kj::mv(*acl));
 }
 
-bool DirectoryLeases::lacksLeaseForSetattr(schema::Command::Do::Reader what) {
-  if (!what.isSetattr()) return false;
-  auto setattr = what.getSetattr();
-  return !setattr.getSet().getSize() && !setattr.getAccess() &&
-         !isLeased(InodeId(setattr.getIno()));
+std::optional<LinkRule> DirectoryLeases::linkRuleOf(schema::Attr::Reader granted) {
+  // Under a quota each name costs metadata, for which no credit is given (Q).
+  if (!session_.leader().ordersLinks || granted.getQuota() != 0 || granted.getNlink() == 0)
+    return {};
+  LinkRule rule{fromWire(granted.getPolicy()), {}};
+  if (granted.getNlink() > 1) rule.onlyAtCtime = fromWire(granted.getCtime());
+  return rule;
+}
+
+std::optional<LinkRule>* DirectoryLeases::linkRule(InodeId file) {
+  auto* one = find(file);
+  return one != nullptr ? &one->linkRule : fileLeases_.linkRule(file);
+}
+
+bool DirectoryLeases::mayLink(InodeId file, InodeId directory) {
+  auto* rule = linkRule(file);
+  if (!session_.leader().ordersLinks || rule == nullptr || !*rule) return false;
+  auto [policy, onlyAtCtime] = **rule;
+  return !quotaOf(directory) && policy == policyOf(directory) &&
+         onlyAtCtime.value_or(lastOwnChange(file)) == lastOwnChange(file);
+}
+
+void DirectoryLeases::linkQueued(InodeId file, Time ctime) {
+  if (auto* rule = linkRule(file); rule != nullptr && *rule && (*rule)->onlyAtCtime)
+    (*rule)->onlyAtCtime = ctime;
+  setattrQueued(file);
+}
+
+InodeId DirectoryLeases::subjectWithoutLease(schema::Command::Do::Reader what) {
+  InodeId subject;
+  if (what.isSetattr()) {
+    auto setattr = what.getSetattr();
+    if (!setattr.getSet().getSize() && !setattr.getAccess()) subject = InodeId(setattr.getIno());
+  } else if (what.isLink() && session_.leader().ordersLinks) {
+    auto* directory = find(InodeId(what.getLink().getParent()));
+    if (directory != nullptr && !directory->quota) subject = InodeId(what.getLink().getIno());
+  }
+  return isLeased(subject) ? InodeId() : subject;
 }
 
 bool DirectoryLeases::mayListMore(InodeId directory) {
@@ -356,8 +395,8 @@ bool DirectoryLeases::mayListMore(InodeId directory) {
 
 kj::Maybe<kj::Promise<void>> DirectoryLeases::learn(schema::Command::Reader command) {
   auto what = command.getDo();
-  if (lacksLeaseForSetattr(what)) {
-    run_.add(InodeId(what.getSetattr().getIno()), session_.clock().bootMs());
+  if (auto subject = subjectWithoutLease(what)) {
+    run_.add(subject, session_.clock().bootMs());
     if (!run_.isLong() || !mayListMore(runDirectory_)) return nullptr;
     return kj::Promise<void>(list(runDirectory_));
   }

@@ -22,7 +22,7 @@ namespace dfs {
 class DirectoryLeases {
  public:
   DirectoryLeases(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
-                  const LeaseRegistry& fileLeases, Accesses& accesses, kj::TaskSet& tasks)
+                  LeaseRegistry& fileLeases, Accesses& accesses, kj::TaskSet& tasks)
       : session_(session),
         kernel_(kernel),
         cache_(cache),
@@ -60,7 +60,7 @@ class DirectoryLeases {
   void adoptIdleFile(InodeId file, uint64_t sequence);
   bool holdsIdleFile(InodeId ino);
   void releaseIdleFiles(InodeId from, InodeId to);  // with numbers in that range, in one call
-  bool recall(InodeId ino, uint64_t sequence);  // false: it is none of these
+  bool recall(InodeId ino, uint64_t sequence);      // false: it is none of these
   kj::Promise<void> handOver(InodeId file);
   // It is not here any more, and a lease on it may be asked for.
   void removed(InodeId ino);
@@ -70,7 +70,7 @@ class DirectoryLeases {
   void sessionEnded();
   void addClaims(Claims& claims) const;
 
-  bool isExclusive(InodeId ino);  // by either kind of lease, and not recalled
+  bool isExclusive(InodeId ino);             // by either kind of lease, and not recalled
   bool lacksEntryLeases(InodeId directory);  // it is held, and has not been listed since
   Time lastOwnChange(InodeId ino);  // the cached ctime of what only this mount can change; else 0
   kj::Maybe<kj::Promise<void>> accessesSent(schema::Command::Reader command);
@@ -78,6 +78,10 @@ class DirectoryLeases {
   void noteGrant(schema::Attr::Reader attr);  // of either kind of lease, with its attributes
   kj::Maybe<kj::Promise<void>> learn(schema::Command::Reader command);
   // Fetches the listing or the default ACL of its directory. Null if neither would let the command be answered here.
+
+  bool mayLink(InodeId file,
+               InodeId directory);  // as far as quotas and policies go. REQUIRES: both are held
+  void linkQueued(InodeId file, Time ctime);
 
   InodeId quotaOf(InodeId directory) { return all_.at(directory).quota; }  // REQUIRES: it is held
   StoragePolicy policyOf(InodeId directory) { return all_.at(directory).policy; }  // likewise
@@ -107,6 +111,7 @@ class DirectoryLeases {
     bool leaving = false;
     bool isIdleFile = false;
     InodeId in;  // a file's directory, with which it goes back
+    std::optional<LinkRule> linkRule;
     // Of a directory:
     InodeId quota;  // the nearest
     StoragePolicy policy;
@@ -121,7 +126,10 @@ class DirectoryLeases {
 
   bool hasRoom() const;
   bool isLeased(InodeId ino) { return find(ino) != nullptr || fileLeases_.isHeld(ino); }
-  bool lacksLeaseForSetattr(schema::Command::Do::Reader what);
+  InodeId subjectWithoutLease(schema::Command::Do::Reader what);
+  // Of a setattr or link that its lease would let this mount answer; else 0.
+  std::optional<LinkRule> linkRuleOf(schema::Attr::Reader granted);
+  std::optional<LinkRule>* linkRule(InodeId file);
   bool mayListMore(InodeId directory);
   kj::Maybe<bool> holds(InodeId ino);  // null: it is none of these
   void put(InodeId ino, uint64_t sequence, InodeId in);
@@ -135,7 +143,7 @@ class DirectoryLeases {
   KernelCache& kernel_;
   MetadataCache& cache_;
   OpLog& oplog_;
-  const LeaseRegistry& fileLeases_;
+  LeaseRegistry& fileLeases_;
   Accesses& accesses_;
   kj::TaskSet& tasks_;
   std::map<InodeId, One> all_;

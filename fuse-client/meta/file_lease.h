@@ -12,6 +12,7 @@
 
 #include "common/async/waiting.h"
 #include "common/base/outcome.h"
+#include "fuse-client/meta/link_rule.h"
 
 namespace dfs {
 
@@ -24,6 +25,7 @@ class FileLease : public kj::Refcounted {
   uint64_t era() const { return era_; }
   uint64_t view() const { return view_; }  // no older view is used for its blocks (G3)
   bool recalled() const { return recalled_; }
+  bool wasRecalled() const { return recalledAtMs_ != 0; }  // at any time
   uint64_t takenAtMs() const { return takenAtMs_; }
   uint64_t recalledAtMs() const { return recalledAtMs_; }
   bool leaving() const {
@@ -42,10 +44,12 @@ class FileLease : public kj::Refcounted {
   void invalidateAttributes() { attrSequence_ = 0; }
   bool coversAttributes() const { return held() && !leaving() && attrSequence_ == sequence_; }
 
+  std::optional<LinkRule>& linkRule() { return linkRule_; }  // of the last grant
+
   // --- getting it
-  kj::Own<LeaseUse> use();  // REQUIRES: held()
+  kj::Own<LeaseUse> use();                             // REQUIRES: held()
   kj::Promise<Outcome<kj::Own<LeaseUse>>> awaitUse();  // until endAsking()
-  bool beginAsking();  // false: nobody waits, or invariant 1
+  bool beginAsking();                                  // false: nobody waits, or invariant 1
   bool mayTake(uint64_t sequence) const { return sequence > givenUp_; }
   void take(uint64_t sequence, uint64_t era, uint64_t view, uint64_t nowMs);
   void endAsking(Errno err);
@@ -64,6 +68,7 @@ class FileLease : public kj::Refcounted {
  private:
   friend class LeaseUse;
 
+  std::optional<LinkRule> linkRule_;
   uint64_t sequence_ = 0;
   uint64_t attrSequence_ = 0;  // of the grant under which attributes were cached
   uint64_t givenUp_ = 0;

@@ -22,6 +22,11 @@ bool LeaseRegistry::isInUse(InodeId ino) const {
   return found != leases_.end() && (found->second->held() || found->second->busy());
 }
 
+std::optional<LinkRule>* LeaseRegistry::linkRule(InodeId ino) {
+  auto found = leases_.find(ino.value);
+  return found == leases_.end() ? nullptr : &found->second->linkRule();
+}
+
 void LeaseRegistry::invalidateAttributes(InodeId ino) {
   auto found = leases_.find(ino.value);
   if (found != leases_.end()) found->second->invalidateAttributes();

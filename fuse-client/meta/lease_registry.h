@@ -18,9 +18,10 @@ class LeaseRegistry {
   void remove(InodeId ino) { leases_.erase(ino.value); }
 
   bool isHeld(InodeId ino) const;
-  bool isExclusive(InodeId ino) const;     // held, and not recalled
-  bool isInUse(InodeId ino) const;         // held, being asked for, or being given back
-  void invalidateAttributes(InodeId ino);  // those cached under its lease, if any
+  bool isExclusive(InodeId ino) const;             // held, and not recalled
+  bool isInUse(InodeId ino) const;                 // held, being asked for, or being given back
+  std::optional<LinkRule>* linkRule(InodeId ino);  // null: it has no entry
+  void invalidateAttributes(InodeId ino);          // those cached under its lease, if any
 
  private:
   std::unordered_map<uint64_t, kj::Own<FileLease>> leases_;

@@ -9,9 +9,11 @@
 
 namespace dfs {
 namespace {
-constexpr size_t kInodesPerRowGroup = 5;  // that take as much memory
+constexpr size_t kInodesPerRowGroup = 5;     // that take as much memory
 constexpr size_t kXattrBytesPerInode = 512;  // likewise
 constexpr size_t kEvictedShare = 8;
+// Each drop delays the mount that makes the change, and keeps it from leasing the directory (D6).
+constexpr size_t kUnusedDropsMax = 16, kNamesWorthADrop = 4;
 constexpr size_t kListedMax = 20'000;  // of one directory; then the next page replaces them
 
 MetadataCache::Change::Keeps keptBy(schema::Command::Do::Reader what) {
@@ -21,7 +23,7 @@ MetadataCache::Change::Keeps keptBy(schema::Command::Do::Reader what) {
       what.isPublish() || what.isCreate() || what.isLink() || what.isUnlink() || what.isRename();
   return keepsXattrs ? Keeps::XATTRS : Keeps::NOTHING;
 }
-}
+}  // namespace
 
 MetadataCache::Change::Change(MetadataCache& cache, std::vector<Touched> what, bool predicted,
                               Keeps keeps)
@@ -103,8 +105,12 @@ MetadataCache::Inode* MetadataCache::useInode(InodeId ino) {
 MetadataCache::Directory* MetadataCache::useDirectory(InodeId ino) {
   auto found = directories_.find(ino.value);
   if (found == directories_.end() || !valid()) return nullptr;
-  found->second.lastUse = ++uses_;
-  return &found->second;
+  auto& directory = found->second;
+  directory.lastUse = ++uses_;
+  directory.dropsLeft = directory.whole
+                            ? kUnusedDropsMax
+                            : std::min(kUnusedDropsMax, directory.names.size() / kNamesWorthADrop);
+  return &directory;
 }
 
 kj::Maybe<InodeId> MetadataCache::lookup(InodeId parent, const std::string& name) {
@@ -121,7 +127,8 @@ bool MetadataCache::isEmpty(InodeId directory) {
   auto* known = useDirectory(directory);
   if (known == nullptr || !known->whole) return false;
   auto& names = known->names;
-  return std::all_of(names.begin(), names.end(), [](auto& one) { return one.second.orDefault(kRootInode) == InodeId(); });
+  return std::all_of(names.begin(), names.end(),
+                     [](auto& one) { return one.second.orDefault(kRootInode) == InodeId(); });
 }
 
 kj::Maybe<MetadataCache::Listing> MetadataCache::listing(InodeId ino, uint64_t from, size_t most) {
@@ -138,7 +145,8 @@ kj::Maybe<MetadataCache::Listing> MetadataCache::peekListing(InodeId ino, uint64
   if (found == directories_.end() || from < found->second.listedFrom) return nullptr;
   auto& directory = found->second;
   auto& all = directory.listed;
-  auto next = std::upper_bound(all.begin(), all.end(), from, [](uint64_t cookie, auto& one) { return cookie < one.cookie; });
+  auto next = std::upper_bound(all.begin(), all.end(), from,
+                               [](uint64_t cookie, auto& one) { return cookie < one.cookie; });
   if (next == all.end() && !directory.listedAll) return nullptr;
   return Listing{directory.parent,
                  kj::arrayPtr(all.data() + (next - all.begin()), all.data() + all.size())};
@@ -203,7 +211,9 @@ kj::Maybe<MetadataCache::SmallFile> MetadataCache::smallFile(InodeId ino) {
   if (known == nullptr || !known->hasAllRows) return nullptr;
   schema::Session::RowsResults::Reader answer = *known->rows.at(0);
   auto rows = answer.getRows();
-  if (rows.size() != 1 || rows[0].getIndex() != 0 || rows[0].getBlock() == 0 || rows[0].getEnd() != answer.getSize()) return nullptr;
+  if (rows.size() != 1 || rows[0].getIndex() != 0 || rows[0].getBlock() == 0 ||
+      rows[0].getEnd() != answer.getSize())
+    return nullptr;
   return SmallFile{BlockId(rows[0].getBlock()), rows[0].getEnd(), answer.getView(),
                    known->rowsSince, known->directory};
 }
@@ -222,9 +232,11 @@ kj::Maybe<MetadataCache::Told> MetadataCache::tellKernel(InodeId directory) {
   return Told{known, kernel_.directoryTimeouts().give(known, untilMs_)};
 }
 
-uint64_t MetadataCache::nameTimeoutMs(InodeId directory, const std::string& name, InodeId ino, bool mayEnd) {
+uint64_t MetadataCache::nameTimeoutMs(InodeId directory, const std::string& name, InodeId ino,
+                                      bool mayEnd) {
   // A change is told only of what is remembered.
-  bool known = lookup(directory, name).orDefault(kRootInode) == ino && (!ino || attributes(ino) != nullptr);
+  bool known =
+      lookup(directory, name).orDefault(kRootInode) == ino && (!ino || attributes(ino) != nullptr);
   return known ? kernel_.names().give({directory, name}, ino, mayEnd, untilMs_) : 0;
 }
 
@@ -316,7 +328,7 @@ void MetadataCache::keepRows(schema::Attr::Reader attr, capnp::List<schema::Row>
 }
 
 void MetadataCache::insert(InodeId parent, const std::string& name,
-                  schema::Session::LookupResults::Reader answer) {
+                           schema::Session::LookupResults::Reader answer) {
   auto keep = answer.getKeep();
   bool found = answer.getErr() == Errno::OK;
   InodeId ino(found ? answer.getAttr().getIno() : 0);
@@ -356,7 +368,8 @@ void MetadataCache::insert(InodeId link, std::string target) {
   targets_[link.value] = kj::mv(target);
 }
 
-bool MetadataCache::insert(InodeId ino, uint64_t from, schema::Session::ReaddirResults::Reader answer) {
+bool MetadataCache::insert(InodeId ino, uint64_t from,
+                           schema::Session::ReaddirResults::Reader answer) {
   for (auto entry : answer.getEntries()) {
     if (entry.hasTarget()) insert(InodeId(entry.getIno()), textOf(entry.getTarget()));
   }
@@ -396,7 +409,8 @@ void MetadataCache::keepListing(Directory& directory, uint64_t from,
   names_ -= all.size();
   for (auto entry : entries) {
     if (entry.getCookie() <= end) continue;
-    all.push_back({textOf(entry.getName()), InodeId(entry.getIno()), entry.getKind(), entry.getCookie()});
+    all.push_back(
+        {textOf(entry.getName()), InodeId(entry.getIno()), entry.getKind(), entry.getCookie()});
   }
   names_ += all.size();
   directory.parent = InodeId(answer.getParent());
@@ -411,7 +425,7 @@ void MetadataCache::forgetListing(Directory& directory) {
 }
 
 void MetadataCache::Change::answered(schema::Command::Reader command,
-                              schema::Session::ApplyResults::Reader answer) {
+                                     schema::Session::ApplyResults::Reader answer) {
   if (keeps_ == Keeps::ALL) return accessesAnswered(answer);
   over();
   if (answer.getOutcome().getErr() != Errno::OK) return;
@@ -431,12 +445,19 @@ void MetadataCache::Change::answered(schema::Command::Reader command,
   if (what.isCreate()) cache_.keepName(directory, textOf(what.getCreate().getName()), ino);
   if (what.isLink()) cache_.keepName(directory, textOf(what.getLink().getName()), ino);
   if (what.isUnlink()) cache_.keepName(directory, textOf(what.getUnlink().getName()), InodeId());
+  if (!what.isRename() || !answer.hasRenamed()) return;
+  InodeId renamed(answer.getRenamed().getIno());
+  cache_.keepName(directory, textOf(what.getRename().getFromName()), InodeId());
+  cache_.keepName(directory, textOf(what.getRename().getToName()), renamed);
+  if (cache_.mayKeep(keep, renamed)) cache_.keepAttributes(answer.getRenamed());
 }
 
-void MetadataCache::keepMade(schema::Command::Reader command, schema::Attr::Reader made, bool isEmpty) {
+void MetadataCache::keepMade(schema::Command::Reader command, schema::Attr::Reader made,
+                             bool isEmpty) {
   InodeId ino(made.getIno());
   if (isEmpty) addDirectory(ino).whole = true;
-  if (made.getKind() == schema::Kind::SYMLINK) insert(ino, textOf(command.getDo().getCreate().getTarget()));
+  if (made.getKind() == schema::Kind::SYMLINK)
+    insert(ino, textOf(command.getDo().getCreate().getTarget()));
 }
 
 void MetadataCache::insertPredicted(schema::Command::Reader command,
@@ -451,6 +472,8 @@ void MetadataCache::insertPredicted(schema::Command::Reader command,
   if (what.isCreate()) {
     keepMade(command, attr, attr.getKind() == schema::Kind::DIRECTORY);
     keepName(directory, textOf(what.getCreate().getName()), ino);
+  } else if (what.isLink()) {
+    keepName(directory, textOf(what.getLink().getName()), ino);
   } else if (what.isUnlink()) {
     keepName(directory, textOf(what.getUnlink().getName()), InodeId());
   } else if (what.isRename()) {
@@ -544,17 +567,37 @@ void MetadataCache::invalidateAll() {
   kernel_.invalidateAll();
 }
 
-void MetadataCache::invalidate(schema::Callback::DropParams::Reader what) {
+void MetadataCache::dropInode(InodeId ino) {
+  if (ino == kAllSnapshots) ++snapshotGeneration_;
+  forgetInode(ino.value);
+  forgetNames(ino.value);
+  kernel_.invalidateForOthers(ino);
+  kernel_.names().drop(ino);
+}
+
+bool MetadataCache::dropEntry(const Touched& what) {
+  auto found = directories_.find(what.ino.value);
+  if (found == directories_.end() || found->second.dropsLeft == 0) return false;
+  --found->second.dropsLeft;
+  forget(what);
+  kernel_.invalidateForOthers(what.ino);
+  kernel_.names().drop(what.ino);
+  return true;
+}
+
+std::vector<InodeId> MetadataCache::invalidate(schema::Callback::DropParams::Reader what) {
   dropped_ = what.getCount();
   heard_ = kj::max(heard_, dropped_);
-  for (auto ino : what.getInos()) {
-    if (ino == kAllSnapshots.value) ++snapshotGeneration_;
-    forgetInode(ino);
-    forgetNames(ino);
-    kernel_.invalidateForOthers(InodeId(ino));
-    kernel_.names().drop(InodeId(ino));
+  for (auto ino : what.getInos()) dropInode(InodeId(ino));
+  std::vector<InodeId> droppedWhole;
+  for (auto entry : what.getEntries()) {
+    InodeId directory(entry.getDirectory());
+    if (dropEntry({directory, textOf(entry.getName())})) continue;
+    dropInode(directory);
+    droppedWhole.push_back(directory);
   }
-  if (what.getInos().size() == 0) invalidateAll();
+  if (what.getInos().size() == 0 && what.getEntries().size() == 0) invalidateAll();
+  return droppedWhole;
 }
 
 void MetadataCache::reset() {

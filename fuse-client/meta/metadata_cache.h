@@ -61,7 +61,7 @@ class MetadataCache {
   // 0: there is no such name. Null: not known.
   kj::Maybe<schema::Attr::Reader> attributes(InodeId ino);
   kj::Maybe<schema::Attr::Reader> peekAttributes(InodeId ino) const;  // valid or not; counts no hit
-  const CachedXattrs* xattrs(InodeId ino);  // null: none are cached
+  const CachedXattrs* xattrs(InodeId ino);                            // null: none are cached
   // These and rows(): until the next call of this object.
   static constexpr uint32_t kRowsPerGroup = 256;
   kj::Maybe<schema::Session::RowsResults::Reader> rows(InodeId ino, uint64_t group);
@@ -70,7 +70,7 @@ class MetadataCache {
     BlockId block;  // that holds all of it
     uint32_t bytes;
     uint64_t view;
-    uint64_t since;  // differs when anything may have changed in between
+    uint64_t since;     // differs when anything may have changed in between
     InodeId directory;  // where it was last found; only for guesses
   };
   kj::Maybe<SmallFile> smallFile(InodeId ino);
@@ -119,7 +119,8 @@ class MetadataCache {
   uint64_t snapshotGeneration() { return valid() ? snapshotGeneration_ : 0; }
   // Changes when kAllSnapshots is invalidated. 0: nothing may be served now.
 
-  void insert(InodeId parent, const std::string& name, schema::Session::LookupResults::Reader answer);
+  void insert(InodeId parent, const std::string& name,
+              schema::Session::LookupResults::Reader answer);
   void insert(schema::Session::GetattrResults::Reader answer);
   bool insert(InodeId directory, uint64_t from, schema::Session::ReaddirResults::Reader answer);
   // from: the cookie that was asked with; kFirstCookie begins a listing. False: something changes there, and nothing was kept.
@@ -150,7 +151,8 @@ class MetadataCache {
   void reset();  // before each attach
   void lost() { untilMs_ = 0; }
   void renewed(uint64_t sentMs, uint64_t drop);
-  void invalidate(schema::Callback::DropParams::Reader what);
+  std::vector<InodeId> invalidate(schema::Callback::DropParams::Reader what);
+  // Returns the directories of its entries that were dropped whole.
   size_t size() const { return inodes_.size() + names_; }
   uint64_t answers() const { return answers_; }  // that it has given
   void markPrefetched(InodeId ino);
@@ -160,7 +162,8 @@ class MetadataCache {
 
  private:
   struct Directory {
-    std::unordered_map<std::string, kj::Maybe<InodeId>> names;  // 0: absent; null: not known, though the others are
+    std::unordered_map<std::string, kj::Maybe<InodeId>>
+        names;              // 0: absent; null: not known, though the others are
     bool whole = false;     // what is not among them is absent
     uint64_t listedTo = 0;  // all up to that cookie are among them; 0: no listing is under way
     uint64_t listedFrom = kFirstCookie;
@@ -170,6 +173,7 @@ class MetadataCache {
     uint64_t listedEnd() const { return listed.empty() ? listedFrom : listed.back().cookie; }
     InodeId parent;
     uint64_t lastUse = 0;
+    size_t dropsLeft = 0;  // of single names, before it has to be used again (M1)
   };
   struct Inode {
     kj::Own<schema::Attr::Reader> attributes;
@@ -197,13 +201,16 @@ class MetadataCache {
   void evictInode(uint64_t ino);
   void evictAttributes(InodeId ino);  // and nothing else of it
   void makeRoom();
+  void dropInode(InodeId ino);
+  bool dropEntry(const Touched& what);  // false: the directory is not worth keeping
   void forget(const Touched& what);
   void forgetAllButXattrs(const Touched& what);
   void forgetInode(uint64_t ino);
   void forgetRows(Inode& inode);
   void forgetNames(uint64_t directory);
   void forgetListing(Directory& directory);
-  void keepListing(Directory& directory, uint64_t from, schema::Session::ReaddirResults::Reader answer);
+  void keepListing(Directory& directory, uint64_t from,
+                   schema::Session::ReaddirResults::Reader answer);
   void keepMade(schema::Command::Reader command, schema::Attr::Reader made, bool isEmpty);
 
   Clock& clock_;

@@ -99,7 +99,9 @@ kj::Promise<Applied> Mutations::send(kj::Own<capnp::MallocMessageBuilder> messag
 Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
                              kj::Own<MetadataCache::Change> change, kj::Maybe<uint64_t> onlyEra,
                              Order order, kj::Own<kj::PromiseFulfiller<Applied>> fulfiller) {
-  if (order == Order::AFTER_ALL) co_await oplog_.caughtUp();
+  bool joinsQueue =
+      order == Order::AFTER_ALL && sender_.mayJoinQueue(message->getRoot<schema::Command>());
+  if (order == Order::AFTER_ALL && !joinsQueue) co_await oplog_.caughtUp();
   co_await session_.whenAttached();
   while (!session_.mayRequest()) co_await session_.windowOpens();
   if (!fulfiller->isWaiting()) co_return;  // given up before it was sent: it never happened
@@ -113,7 +115,7 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
   toWire(mine->id(), command.initRequest());
   auto forgot = change->forgot();
   if (directoryTimeouts_.ending()) co_await directoryTimeouts_.ended();
-  auto granted = session_.takesGranted() ? std::exchange(grants_, {}) : std::vector<Grant>();
+  auto granted = session_.leader().takesGranted ? std::exchange(grants_, {}) : std::vector<Grant>();
   DirectoryLeases::Question question(leases_, command,
                                      writeBehind_.allowed() && order == Order::AFTER_ALL);
 
@@ -135,8 +137,9 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
       grants[i].setIno(granted[i].ino.value);
       grants[i].setSequence(granted[i].sequence);
     }
-    session_.countCall();
-    kj::Promise<capnp::Response<schema::Session::ApplyResults>> sent = request.send();
+    auto sent = std::exchange(joinsQueue, false)
+                    ? kj::Promise<ApplyResponse>(sender_.sendBehindQueue(client, kj::mv(request)))
+                    : sender_.send(client, kj::mv(request));
     auto tried = co_await attempt(kj::mv(sent));
     bool refused = false;
     KJ_IF_MAYBE(answer, tried.value) refused = isTriedAgain(answer->getErr());
@@ -223,7 +226,8 @@ void Mutations::takeGrant(schema::Session::ApplyResults::Reader answer, bool isW
 
 void Mutations::acknowledge(InodeId ino, uint64_t sequence, bool canWait) {
   if (oplog_.isNew(ino)) return;  // it was given here, not there
-  if (!canWait || !session_.takesGranted()) {
+  if (session_.leader().sendsEarlyRecalls) return;
+  if (!canWait || !session_.leader().takesGranted) {
     tasks_.add(sendGrant({ino, sequence}));
     return;
   }

@@ -4,6 +4,7 @@
 // Thread: the loop's. Owner: Client.
 // Invariant: a mutation keeps its request id, and is retried until it is answered or its session has ended, even if its caller has gone.
 
+#include "fuse-client/meta/command_sender.h"
 #include "fuse-client/meta/write_behind.h"
 
 namespace dfs {
@@ -60,6 +61,7 @@ class Mutations {
   WriteBehind& writeBehind_;
   kj::Maybe<Listener&> listener_;
   kj::TaskSet& tasks_;
+  CommandSender sender_{session_, oplog_};
   std::vector<Grant> grants_;  // to be acknowledged with the next command
   bool sendingGrants_ = false;
 };

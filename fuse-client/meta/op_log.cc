@@ -14,6 +14,10 @@ constexpr size_t kHurryCommands = kOrderedMax / 2;
 constexpr size_t kUnsyncedInodesMax =
     16'384;  // then a sync is asked for, so that they can be forgotten
 
+InodeId keyOfLink(schema::Command::Do::Reader what) {
+  return what.isLink() ? keyOfNewName(what) : InodeId();
+}
+
 }  // namespace
 
 struct OpLog::Entry {
@@ -40,6 +44,7 @@ void OpLog::append(LoggedCommand logged, schema::Session::ApplyResults::Reader p
   one->logged = kj::mv(logged);
   auto command = one->logged.root();
   if (one->logged.made) ++made_[one->logged.made];
+  if (auto name = keyOfLink(command.getDo())) linked_.insert(name);
   one->atMs = session_.clock().bootMs();
   one->request = kj::heap<Session::Request>(session_);
   toWire(one->request->id(), command.initRequest());
@@ -74,6 +79,13 @@ void OpLog::predictVersions(LoggedCommand& logged, uint64_t VersionChange::*when
   }
 }
 
+bool OpLog::takesQueuedLink(schema::Command::Do::Reader what) const {
+  auto isQueued = [this](auto& entry) {
+    return linked_.contains(keyOfName(entry.directory, entry.name));
+  };
+  return !linked_.empty() && std::ranges::any_of(traitsOf(what).entries, isQueued);
+}
+
 uint64_t OpLog::oldestMs() const {
   return queue_.empty() ? session_.clock().bootMs() : queue_.front()->atMs;
 }
@@ -85,6 +97,10 @@ void OpLog::hurry() {
   hurried_.wake();
 }
 
+void OpLog::commitFollows() {
+  if (!session_.leader().publishesMany || lastRoundMs_ > kAheadMs / 4) hurry();
+}
+
 kj::Promise<void> OpLog::caughtUp() {
   if (empty()) return kj::READY_NOW;
   hurry();
@@ -92,6 +108,43 @@ kj::Promise<void> OpLog::caughtUp() {
     while (self.done_ < until || self.replaying_) co_await self.moved_.next();
   };
   return wait(*this, added_);
+}
+
+Task<std::optional<ApplyResponse>> OpLog::caughtUpWith(
+    schema::Session::ApplyParams::Reader publish) {
+  auto commit = std::make_shared<Commit>(Commit{publish});
+  std::erase_if(commits_, [](auto& one) { return one.expired(); });
+  if (commits_.size() < kPublishesPerCallMax) commits_.push_back(commit);
+  co_await caughtUp();
+  // It may have left with the batch after the last that it had to wait for.
+  while (commit->isInFlight) co_await moved_.next();
+  co_return kj::mv(commit->answer);
+}
+
+OpLog::Commits OpLog::takeCommits(schema::Session::ApplyInOrderParams::Builder to) {
+  Commits taken;
+  size_t bytes = 0;
+  for (auto& one : std::exchange(commits_, {})) {
+    auto commit = one.lock();
+    if (!commit) continue;
+    bytes += commit->params.totalSize().wordCount * sizeof(capnp::word);
+    if (bytes <= kHurryBytes) taken.push_back(one);
+  }
+  if (taken.empty()) return taken;
+  auto list = to.initPublishes(taken.size());
+  for (unsigned i = 0; i < list.size(); ++i) {
+    auto commit = taken[i].lock();
+    commit->isInFlight = true;
+    list.setWithCaveats(i, commit->params);
+  }
+  return taken;
+}
+
+void OpLog::endCommits(const Commits& sent) {
+  for (const auto& one : sent) {
+    if (auto commit = one.lock()) commit->isInFlight = false;
+  }
+  if (!sent.empty()) moved_.wake();
 }
 
 Task<void> OpLog::sendAll() {
@@ -111,12 +164,14 @@ Task<void> OpLog::sendSome() {
   hurry_ = count < queue_.size();
   auto era = session_.era();
   bool isRetry = false;
-  KJ_DEFER(isClosed_ = false);
+  Commits commits;  // only in the first attempt
+  KJ_DEFER(isClosed_ = false; endCommits(commits));
   kj::Promise<capnp::Response<schema::Session::ApplyInOrderResults>> asked =
       session_.ask<schema::Session::ApplyInOrderResults>(
-          [this, &count, &isRetry, era](schema::Session::Client& session) {
+          [this, &count, &isRetry, &commits, era](schema::Session::Client& session) {
             auto request = session.applyInOrderRequest();
             if (era != session_.era()) return request;  // with nothing: they are lost
+            if (!isRetry && count == queue_.size()) commits = takeCommits(request);
             isClosed_ = std::exchange(isRetry, true) && session_.restrictions().any();
             if (isClosed_) count = queue_.size();
             request.setKeepTimes(!isClosed_);
@@ -127,7 +182,9 @@ Task<void> OpLog::sendSome() {
             }
             return request;
           });
+  auto sentMs = session_.clock().bootMs();
   auto tried = co_await attempt(kj::mv(asked));
+  lastRoundMs_ = session_.clock().bootMs() - sentMs;
   if (era != session_.era()) co_return;
   KJ_IF_MAYBE(answer, tried.value) {
     batchMax_ = answer->getBatchMax();
@@ -140,6 +197,13 @@ Task<void> OpLog::sendSome() {
     for (uint32_t i = 0; i < count; ++i) {
       auto err = i < outcomes.size() ? outcomes[i] : answer->getErr();
       takeOutcome(queue_[i]->logged, err, answer->getIndex());
+    }
+    auto replies = answer->getPublished();
+    if (replies.size() != 0 && replies.size() == commits.size()) {
+      auto parts = splitResponse(kj::mv(*answer), replies);
+      for (size_t i = 0; i < parts.size(); ++i) {
+        if (auto commit = commits[i].lock()) commit->answer = kj::mv(parts[i]);
+      }
     }
   }
   KJ_IF_MAYBE(failure, tried.failure) {
@@ -190,6 +254,7 @@ void OpLog::answered(size_t count) {
   for (size_t i = 0; i < count; ++i) {
     auto& one = *queue_.front();
     if (one.logged.made && --made_[one.logged.made] == 0) made_.erase(one.logged.made);
+    linked_.erase(keyOfLink(one.logged.root().getDo()));
     bytes_ -= one.bytes;
     queue_.pop_front();
   }
@@ -224,6 +289,11 @@ void OpLog::syncInBackground() {
 Task<Errno> OpLog::durable() {
   if (!empty()) co_await caughtUp();
   auto spans = unsynced_.spans();
+  if (session_.leader().syncsEverything && !inDoubt()) {
+    for (auto& span : spans) unsynced_.confirm(span.last);
+    if (!spans.empty()) record();
+    co_return Errno::OK;
+  }
   if (spans.empty() && session_.delays()) co_return co_await askSync({});  // for others' changes
   for (auto& span : spans) {
     auto err = co_await confirm(span);
@@ -298,6 +368,8 @@ void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
   bytes_ = 0;
   done_ = added_;
   made_.clear();
+  linked_.clear();
+  commits_.clear();
   moved_.wake();
 }
 

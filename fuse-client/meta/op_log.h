@@ -13,6 +13,7 @@
 
 #include "fuse-client/meta/logged_command.h"
 #include "fuse-client/meta/metadata_cache.h"
+#include "fuse-client/meta/shared_response.h"
 #include "fuse-client/meta/unsynced_changes.h"
 #include "fuse-client/remote/session.h"
 
@@ -39,8 +40,12 @@ class OpLog {
     return replaying_ || !inherited_.empty();
   }              // the cache does not know what that changes
   void hurry();  // sends what is queued at once
+  void commitFollows();
+  // After the stores have synced. The queue waits for it, unless the name server is old or so slow that it is better asked meanwhile.
   kj::Promise<void> caughtUp();
   // The name server has applied all that is queued now, or it is lost.
+  Task<std::optional<ApplyResponse>> caughtUpWith(schema::Session::ApplyParams::Reader publish);
+  // As caughtUp(), and that commit goes with the last batch if it can. None: it must be sent, perhaps again.
   template <typename Results, typename Make> Task<capnp::Response<Results>> askAfter(Make make) {
     // Session::ask, after all that is queued now.
     if (empty()) return session_.ask<Results>(kj::mv(make));
@@ -49,6 +54,8 @@ class OpLog {
   uint64_t losses() const { return losses_; }  // moves when queued commands are dropped
   bool isNew(InodeId ino) const { return made_.count(ino) != 0; }
   // The name server may not know it yet.
+  bool takesQueuedLink(
+      schema::Command::Do::Reader what) const;  // it removes, moves or replaces such a name
   uint64_t oldestMs() const;  // bootMs of the first queued command; now if there is none
 
   void noteUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject);
@@ -87,9 +94,17 @@ class OpLog {
 
  private:
   struct Entry;
+  struct Commit {
+    schema::Session::ApplyParams::Reader params;  // valid while its caller waits
+    std::optional<ApplyResponse> answer = {};
+    bool isInFlight = false;
+  };
+  using Commits = std::vector<std::weak_ptr<Commit>>;
 
   Task<void> sendAll();
   Task<void> sendSome();
+  Commits takeCommits(schema::Session::ApplyInOrderParams::Builder to);
+  void endCommits(const Commits& sent);
   void addUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject);
   void takeOutcome(LoggedCommand& logged, Errno err, uint64_t index);
   void markLost(LoggedCommand& logged);
@@ -113,6 +128,8 @@ class OpLog {
   std::deque<kj::Own<Entry>> queue_;  // those being sent too, until they are answered
   size_t bytes_ = 0;                  // of it
   size_t batchMax_ = 0;               // as the leader has last asked; 0: no limit
+  Commits commits_;                   // that wait for the next batch
+  uint64_t lastRoundMs_ = 0;          // that a batch took
   bool sending_ = false;
   bool hurry_ = false;
   bool isClosed_ = false;  // to new commands, until the batch in flight is answered
@@ -120,6 +137,7 @@ class OpLog {
   Signal moved_;
   uint64_t added_ = 0, done_ = 0;     // commands so far
   std::map<InodeId, uint32_t> made_;  // by commands in the queue
+  std::set<InodeId> linked_;          // the names that these make by links, as by keyOfName()
   bool replaying_ = false;            // the queue stays empty meanwhile
   uint64_t losses_ = 0;
   bool hasUnreportedLoss_ = false;

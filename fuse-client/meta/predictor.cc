@@ -46,7 +46,9 @@ void put(const InodeState& state, schema::Attr::Builder attr) {
 bool isPlain(capnp::Data::Reader name) {
   // Else the name server has the right word for it.
   if (name.size() == 0 || name.size() > kNameBytesMax) return false;
-  if (name.size() <= 2 && std::all_of(name.begin(), name.end(), [](kj::byte b) { return b == '.'; })) return false;
+  if (name.size() <= 2 &&
+      std::all_of(name.begin(), name.end(), [](kj::byte b) { return b == '.'; }))
+    return false;
   return std::none_of(name.begin(), name.end(), [](kj::byte b) { return b == '/' || b == 0; });
 }
 
@@ -62,7 +64,8 @@ bool isUnsureOfSetGid(const Rights& by, uint32_t mode) {
 bool mayChown(const Rights& by, const InodeState& inode, schema::Setattr::Reader r) {
   auto set = r.getSet();
   if (!set.getUid() && !set.getGid()) return true;
-  if ((set.getUid() && r.getUid() == UINT32_MAX) || (set.getGid() && r.getGid() == UINT32_MAX)) return false;
+  if ((set.getUid() && r.getUid() == UINT32_MAX) || (set.getGid() && r.getGid() == UINT32_MAX))
+    return false;
   if (by.has(Capability::CHOWN, inode)) return true;
   bool sameOwner = !set.getUid() || r.getUid() == inode.uid;
   bool ownGroup = !set.getGid() || r.getGid() == inode.gid || by.in(r.getGid());
@@ -96,6 +99,7 @@ kj::Maybe<Prediction> Predictor::answer(schema::Command::Builder command, Time n
   if (by.groups.size() > kGroupsMax) return nullptr;
   kj::Maybe<Prediction> known;
   if (what.isCreate()) known = create(by, what.getCreate(), now, next);
+  if (what.isLink()) known = link(by, what.getLink(), now);
   if (what.isUnlink()) known = unlink(by, what.getUnlink(), now);
   if (what.isRename()) known = rename(by, what.getRename(), now);
   if (what.isSetattr()) known = setattr(by, what.getSetattr(), now);
@@ -139,12 +143,14 @@ kj::Maybe<Predictor::Around> Predictor::writable(const Rights& by, InodeId direc
                             [&by](uint32_t group) { return by.in(group); }, kMayWriteAndSearch));
     // The name server's clock may be a little ahead. A time that a program has set follows a rule that is not known here.
     if (!(state.mtime > later(now, kClocksDifferMs))) now = laterThan(state.mtime, now);
-    if (attr->getKind() == schema::Kind::DIRECTORY && may && state.mtime < now) return kj::mv(around);
+    if (attr->getKind() == schema::Kind::DIRECTORY && may && state.mtime < now)
+      return kj::mv(around);
   }
   return nullptr;
 }
 
-kj::Maybe<schema::Attr::Reader> Predictor::removable(const Rights& by, const Around& around, capnp::Data::Reader name) {
+kj::Maybe<schema::Attr::Reader> Predictor::removable(const Rights& by, const Around& around,
+                                                     capnp::Data::Reader name) {
   if (!isPlain(name)) return nullptr;
   InodeId ino = cache_.lookup(around.ino, textOf(name)).orDefault(InodeId());
   if (!ino || cache_.isBusy(ino)) return nullptr;
@@ -159,17 +165,20 @@ kj::Maybe<schema::Attr::Reader> Predictor::removable(const Rights& by, const Aro
 }
 
 kj::Maybe<Prediction> Predictor::create(const Rights& by, schema::Create::Reader r, Time& now,
-                                      const NewInode& next) {
+                                        const NewInode& next) {
   using schema::Kind;
   auto kind = r.getKind();
   bool directory = kind == Kind::DIRECTORY, link = kind == Kind::SYMLINK;
-  bool known = directory || link || kind == Kind::FILE || kind == Kind::FIFO || kind == Kind::SOCKET;
-  if (!next.ino || !known || r.getUnnamed() || !isPlain(r.getName()) || (link && !isTarget(r.getTarget()))) {
+  bool known =
+      directory || link || kind == Kind::FILE || kind == Kind::FIFO || kind == Kind::SOCKET;
+  if (!next.ino || !known || r.getUnnamed() || !isPlain(r.getName()) ||
+      (link && !isTarget(r.getTarget()))) {
     return nullptr;
   }
   if (isUnsureOfSetGid(by, r.getMode())) return nullptr;
   KJ_IF_MAYBE(around, writable(by, InodeId(r.getParent()), now)) {
-    bool absent = cache_.lookup(around->ino, textOf(r.getName())).orDefault(kRootInode) == InodeId();
+    bool absent =
+        cache_.lookup(around->ino, textOf(r.getName())).orDefault(kRootInode) == InodeId();
     if (!absent || around->links > kSubdirectoriesMax) return nullptr;
     Acl acl;
     if (around->attr->getXattrs() && !link) {
@@ -196,6 +205,28 @@ kj::Maybe<Prediction> Predictor::create(const Rights& by, schema::Create::Reader
     if (kind == Kind::FILE) to.setBlockBytes(next.blockBytes);
     answer.setParent(*around->attr);
     around->tell(now, directory ? 1 : 0, answer.getParent());
+    return kj::mv(foreseen);
+  }
+  return nullptr;
+}
+
+kj::Maybe<Prediction> Predictor::link(const Rights& by, schema::Link::Reader r, Time& now) {
+  InodeId ino(r.getIno());
+  auto known = own(ino);
+  if (known == nullptr || !isPlain(r.getName())) return nullptr;
+  auto file = KJ_ASSERT_NONNULL(known);
+  if (file.getKind() != schema::Kind::FILE || file.getNlink() >= kLinksMax) return nullptr;
+  KJ_IF_MAYBE(around, writable(by, InodeId(r.getParent()), now)) {
+    if (cache_.lookup(around->ino, textOf(r.getName())).orDefault(kRootInode)) return nullptr;
+    auto foreseen = newAnswer(ino);
+    auto answer = foreseen.message->getRoot<schema::Session::ApplyResults>();
+    answer.setAttr(file);
+    auto state = stateOf(file);
+    stampChange(state, now);
+    put(state, answer.getAttr());
+    answer.getAttr().setNlink(file.getNlink() + 1);
+    answer.setParent(*around->attr);
+    around->tell(now, 0, answer.getParent());
     return kj::mv(foreseen);
   }
   return nullptr;
@@ -273,12 +304,14 @@ kj::Maybe<Prediction> Predictor::rename(const Rights& by, schema::Rename::Reader
   return nullptr;
 }
 
-kj::Maybe<Prediction> Predictor::setattr(const Rights& by, schema::Setattr::Reader r, const Time& now) {
+kj::Maybe<Prediction> Predictor::setattr(const Rights& by, schema::Setattr::Reader r,
+                                         const Time& now) {
   auto set = r.getSet();
   if (set.getSize() || r.getAccess()) return nullptr;
   KJ_IF_MAYBE(old, own(InodeId(r.getIno()))) {
     auto state = stateOf(*old);
-    bool times = fromWire(r.getAtime()).nsec < 1'000'000'000 && fromWire(r.getMtime()).nsec < 1'000'000'000;
+    bool times =
+        fromWire(r.getAtime()).nsec < 1'000'000'000 && fromWire(r.getMtime()).nsec < 1'000'000'000;
     // Of a file the set-id bits go at once and for good: who is about to write to it must not find them after a power cut.
     bool refused = set.getMode() && old->getKind() == schema::Kind::SYMLINK;
     refused = refused || isUnsureOfSetGid(by, r.getMode());
@@ -295,7 +328,8 @@ kj::Maybe<Prediction> Predictor::setattr(const Rights& by, schema::Setattr::Read
   return nullptr;
 }
 
-kj::Maybe<Prediction> Predictor::setxattr(const Rights& by, schema::Setxattr::Reader r, const Time& now) {
+kj::Maybe<Prediction> Predictor::setxattr(const Rights& by, schema::Setxattr::Reader r,
+                                          const Time& now) {
   // Lists of access rights that say no more than the mode, as `cp -a` sets them, and the removal of none.
   std::string_view name(reinterpret_cast<const char*>(r.getName().begin()), r.getName().size());
   bool access = name == kAccessAclName;

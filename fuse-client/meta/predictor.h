@@ -44,7 +44,9 @@ class Predictor {
   // Gives the command its time. next.ino is 0: none can be made. restrictions: of this machine (A22).
 
  private:
-  kj::Maybe<Prediction> create(const Rights& by, schema::Create::Reader r, Time& now, const NewInode& next);
+  kj::Maybe<Prediction> create(const Rights& by, schema::Create::Reader r, Time& now,
+                               const NewInode& next);
+  kj::Maybe<Prediction> link(const Rights& by, schema::Link::Reader r, Time& now);
   kj::Maybe<Prediction> unlink(const Rights& by, schema::Unlink::Reader r, Time& now);
   kj::Maybe<Prediction> rename(const Rights& by, schema::Rename::Reader r, Time& now);
   kj::Maybe<Prediction> setattr(const Rights& by, schema::Setattr::Reader r, const Time& now);
@@ -55,7 +57,8 @@ class Predictor {
   bool handDownTheSame(const Around& one, const Around& other);
   kj::Maybe<Around> writable(const Rights& by, InodeId directory, Time& now);
   // Null also if names in it may not be changed, or that is not certain. `now` comes after its last change.
-  kj::Maybe<schema::Attr::Reader> removable(const Rights& by, const Around& around, capnp::Data::Reader name);
+  kj::Maybe<schema::Attr::Reader> removable(const Rights& by, const Around& around,
+                                            capnp::Data::Reader name);
   // What stands there, if it may lose that name.
 
   MetadataCache& cache_;

@@ -14,6 +14,8 @@ InodeId keyOfName(InodeId directory, Bytes name) {
 InodeId keyOfNewName(schema::Command::Do::Reader what) {
   if (what.isRename())
     return keyOfName(InodeId(what.getRename().getToParent()), what.getRename().getToName());
+  if (what.isLink())
+    return keyOfName(InodeId(what.getLink().getParent()), what.getLink().getName());
   if (!what.isCreate() || what.getCreate().getKind() != schema::Kind::FILE) return {};
   return keyOfName(InodeId(what.getCreate().getParent()), what.getCreate().getName());
 }

@@ -64,6 +64,9 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
   }
   auto prediction = kj::mv(KJ_ASSERT_NONNULL(known));
   if (oplog_.isNew(prediction.replaced)) return nullptr;  // its creation may be in flight
+  if (what.isLink() && !mayQueue(what.getLink())) return nullptr;
+  // A replay would make the link, and drop its removal (D5).
+  if (oplog_.takesQueuedLink(what.asReader())) return nullptr;
   if (command.hasPrecondition() && !surelyHolds(command.getPrecondition(), prediction))
     return nullptr;
   if (what.isRename() && leases_.policyOf(InodeId(what.getRename().getFromParent())) !=
@@ -85,11 +88,19 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
     logged.charge = kj::mv(KJ_ASSERT_NONNULL(charged));
     if (what.isCreate()) assignInode(logged, answer);
     oplog_.append(kj::mv(logged), answer.asReader(), prediction.source.get());
-    if (what.isSetattr()) leases_.setattrQueued(InodeId(answer.getAttr().getIno()));
+    InodeId subject(answer.getAttr().getIno());
+    if (what.isSetattr()) leases_.setattrQueued(subject);
+    if (what.isLink())
+      leases_.linkQueued(subject, fromWire(answer.asReader().getAttr().getCtime()));
   }
   capnp::Response<schema::Session::ApplyResults> response(
       answer.asReader(), kj::heap<MadeHere>(kj::mv(prediction.message)));
   return Applied{Errno::OK, kj::mv(response), session_.era(), true};
+}
+
+bool WriteBehind::mayQueue(schema::Link::Reader link) {
+  InodeId file(link.getIno());
+  return !oplog_.isNew(file) && leases_.mayLink(file, InodeId(link.getParent()));
 }
 
 kj::Maybe<QuotaCharge> WriteBehind::charge(schema::Command::Do::Reader what) {

@@ -34,6 +34,7 @@ class WriteBehind {
   uint64_t answers() const { return answers_; }
 
  private:
+  bool mayQueue(schema::Link::Reader link);
   kj::Maybe<QuotaCharge> charge(schema::Command::Do::Reader what);  // null: a quota may refuse it
   void assignInode(LoggedCommand& logged, schema::Session::ApplyResults::Builder answer);
   Task<void> fetchNumbers();

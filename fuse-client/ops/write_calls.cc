@@ -159,6 +159,7 @@ kj::Promise<Errno> WriteCalls::fsync(InodeId ino, bool dataOnly, FileHandle hand
   kj::Own<File> known;
   KJ_IF_MAYBE(file, files_.findActive(ino)) known = kj::addRef(*file);
   auto losses = known.get() == nullptr ? 0 : known->losses();
+  syncer_.commitNeighbors(ino);
   kj::Promise<Errno> work = isRoot ? syncer_.fsyncAll() : syncer_.fsync(ino, dataOnly);
   return detached(tasks_, kj::mv(work)).then([=, this, known = kj::mv(known)](Errno err) {
     // Here, so that an fsync whose caller has gone clears nothing.

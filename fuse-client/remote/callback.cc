@@ -3,9 +3,11 @@
 namespace dfs {
 
 kj::Promise<void> Session::CallbackServer::recall(RecallContext context) {
-  auto params = context.getParams();
-  if (isCurrent()) session_.listener_->recall(InodeId(params.getIno()), params.getSequence());
-  return kj::READY_NOW;
+  // The grant may have arrived just before, and those who have waited for it come first (G5).
+  return kj::evalLast([this, context]() mutable {
+    auto params = context.getParams();
+    if (isCurrent()) session_.listener_->recall(InodeId(params.getIno()), params.getSequence());
+  });
 }
 
 kj::Promise<void> Session::CallbackServer::recallLocks(RecallLocksContext context) {
@@ -46,7 +48,7 @@ kj::Promise<void> Session::CallbackServer::viewChanged(ViewChangedContext contex
 
 kj::Promise<void> Session::CallbackServer::drop(DropContext context) {
   if (!isCurrent() || session_.attachTries_ != attachTry_) return kj::READY_NOW;
-  return session_.listener_->invalidate(context.getParams());
+  return session_.listener_->invalidate(context.getParams(), context.getResults());
 }
 
 kj::Promise<void> Session::CallbackServer::prepareHandover(PrepareHandoverContext context) {

@@ -201,6 +201,8 @@ Task<bool> Session::attachOnce() {
   request.setPredictsRestrictions(true);
   request.setObeysLimits(true);
   request.setKnowsPolicies(true);
+  request.setDropsNames(true);
+  request.setTakesEarlyRecalls(true);
   request.setRecoveries(recoveries_);
   if (!options_.programVersion.empty()) request.setProgramVersion(options_.programVersion.c_str());
   // For people; of a long path its end says more.
@@ -263,7 +265,11 @@ Task<bool> Session::attachOnce() {
   }
   if (answer.hasRestrictions()) lockout_.arm();
   throttle_.setShares(fromWire(answer.getShares()));
-  takesGranted_ = answer.getTakesGranted();
+  leaderFeatures_ = {.takesGranted = answer.getTakesGranted(),
+                     .sendsEarlyRecalls = answer.getSendsEarlyRecalls(),
+                     .ordersLinks = answer.getOrdersLinks(),
+                     .publishesMany = answer.getPublishesMany(),
+                     .commitsAccess = answer.getCommitsAccess()};
   delaysNames_ = answer.getDelaysNames();
   listener_->attached(delaysNames_ && answer.getTakesOrdered());
   fresh_ = false;
@@ -363,6 +369,7 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
     if (answer.getErr() == Errno::OVERLOADED) continue;
     if (answer.getErr() != Errno::OK) co_return;
     extendLease(sentMs, answer.getLeaseMs());
+    leaderFeatures_.syncsEverything = answer.getSyncsEverything();
     listener_->renewed(sentMs, answer.getDrop(), answer.getRoom());
     if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
     throttle_.setShares(fromWire(answer.getShares()));

@@ -51,6 +51,16 @@ struct SessionOptions {
   bool isSingle = false;  // no other session follows it: a lockout does
 };
 
+struct LeaderFeatures {
+  // As in NameServer.attach and Session.renew. Older name servers lack them.
+  bool takesGranted = false;
+  bool sendsEarlyRecalls = false;
+  bool ordersLinks = false;
+  bool publishesMany = false;
+  bool commitsAccess = false;
+  bool syncsEverything = false;
+};
+
 class Session {
  public:
   Session(Env& env, SessionOptions options, kj::TaskSet& tasks);
@@ -91,9 +101,7 @@ class Session {
   // --- what the name server said at the last attach
   Moment term() const { return term_; }
   bool delays() const { return delaysNames_; }  // metadata reaches its disk after the reply (Y9)
-  bool takesGranted() const {
-    return takesGranted_;
-  }  // commands may carry acknowledgements of grants
+  const LeaderFeatures& leader() const { return leaderFeatures_; }
   const SessionOptions& options() const { return options_; }
   ChainWaits& chainWaits() { return chainWaits_; }
   const Restrictions& restrictions() const { return restrictions_; }  // of this machine
@@ -190,7 +198,7 @@ class Session {
   Moment heard_;  // the last that a name server has told (N6); stays when sessions end
   Moment term_;
   bool delaysNames_ = false;
-  bool takesGranted_ = false;
+  LeaderFeatures leaderFeatures_;
   Restrictions restrictions_;
   Lockout lockout_;
   kj::Maybe<schema::Session::Client> capability_;

@@ -47,7 +47,8 @@ class SessionListener {
   virtual void recallLocks(InodeId ino) = 0;
   virtual void breakLocks(const FileLock& holder) = 0;
   virtual std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos) = 0;
-  virtual kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what) = 0;
+  virtual kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what,
+                                       schema::Callback::DropResults::Builder results) = 0;
   virtual kj::Promise<void> prepareHandover() = 0;
 };
 

@@ -53,6 +53,8 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
   if (isUnremoved) file->setLinks(attr.nlink);
   if (unsaved.origin.sessions.back() != session_.id())
     unsaved.origin.sessions.push_back(session_.id());
+  // Others may have seen this with the old bytes, if it was committed before them (Y4).
+  auto shownMtime = file->contents().mtime();
   leased.beginChange();
   auto err = Errno::OK;
   if (!file->lacksCapability()) err = co_await leased.wait(privileges_.dropCapability(leased));
@@ -61,7 +63,8 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
     err = co_await leased.wait(repeatChange(leased, changes.read(at)));
   }
   if (err != Errno::OK) co_return err;
-  if (unsaved.contents.mtimeDirty()) leased.restoreMtime(unsaved.contents.mtime());
+  if (unsaved.contents.mtimeDirty() && unsaved.contents.mtime() != shownMtime)
+    leased.restoreMtime(unsaved.contents.mtime());
   err = co_await leased.commit();
   if (err == Errno::OK && isSameSession) {
     KJ_LOG(INFO, "suspended writes are committed", last.path.c_str());

@@ -19,6 +19,8 @@ constexpr const char* kRunsElsewhere =
     "that member runs at another address";  // callers look for it
 constexpr size_t kUnansweredBytesMax = 32u << 20;
 constexpr size_t kMessageOverheadBytes = 4096;
+constexpr uint64_t kPromptAnswerEveryMs = 50;
+constexpr size_t kLateAnswerBytesMax = 64U << 10;
 
 }  // namespace
 
@@ -49,7 +51,14 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
     unansweredBytes_ += bytes;
     auto request = peer_.sendRequest();
     toWire(message, request.initMessage());
-    await(request.send().ignoreResult().then([this, bytes]() { unansweredBytes_ -= bytes; }));
+    // An answer costs a wake-up, and only shows that the connection works.
+    auto nowMs = env_.clock.bootMs();
+    bool isPrompt = nowMs >= nextPromptMs_ || bytes > kLateAnswerBytesMax;
+    request.setAnswerLater(!isPrompt);
+    auto sent = request.send().ignoreResult().then([this, bytes]() { unansweredBytes_ -= bytes; });
+    if (!isPrompt) return calls_.add(kj::mv(sent));
+    nextPromptMs_ = nowMs + kPromptAnswerEveryMs;
+    await(kj::mv(sent));
   }
 
   kj::Promise<Pong> ping(const Ping& ping) {
@@ -82,6 +91,7 @@ class RpcTransport::Channel final : private kj::TaskSet::ErrorHandler {
   Env& env_;
   Link& link_;
   schema::RaftPeer::Client peer_;
+  uint64_t nextPromptMs_ = 0;  // bootMs: the next message from then on asks for a prompt answer
   size_t unansweredBytes_ = 0;
   uint64_t paddedMs_ = env_.clock.bootMs();
   std::optional<uint64_t> pingedMs_;  // of the unanswered ping

@@ -25,6 +25,7 @@ Errno applyRename(Context& c, schema::Rename::Reader r, Answer& out);
 // setattr.cc
 Errno applySetattr(Context& c, schema::Setattr::Reader r, Answer& out);
 Errno applyAccessed(Context& c, capnp::List<schema::Access>::Reader all);
+void setAccessTime(Inode& inode, Time at);
 // xattr.cc
 Errno applySetxattr(Context& c, schema::Setxattr::Reader r, Answer& out);
 // publish.cc
@@ -56,8 +57,8 @@ uint64_t historyTime(Context& c);  // of this command (P3); 0: the cluster keeps
 void keepHistoryGapAtMove(Context& c, const Inode& directory, InodeId to);  // before it moves (P9)
 void beginName(Context& c, InodeId directory, uint64_t cookie, Dirent entry);
 // Since now, unless the entry says otherwise.
-uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named, schema::Ending how,
-                 const Inode* successor = nullptr);
+uint64_t endName(Context& c, InodeId directory, uint64_t cookie, const Inode& named,
+                 schema::Ending how, const Inode* successor = nullptr);
 // Into the past, if that keeps it. Returns since when a file that replaces it counts as standing (P2); 0: now.
 void keepContents(Context& c, Inode& file);
 // Before it is cut to nothing; the caller writes the inode.
@@ -65,7 +66,8 @@ void noteTouch(Context& c, Inode& inode);  // before its mtime or a user attribu
 void noteChown(Context& c, Inode& inode, uint32_t uid);         // before it gets that owner
 void setGrace(Store& store, uint32_t graceSec);                 // 0: nothing changes
 void beginPast(Context& c, uint32_t days, uint32_t minAgeSec);  // with the root's rule
-Outcome<bool> checkKeeping(Context& c, schema::SetKeeping::Reader r);  // false: there is no past, and it begins none
+Outcome<bool> checkKeeping(
+    Context& c, schema::SetKeeping::Reader r);  // false: there is no past, and it begins none
 Errno applySetKeeping(Context& c, schema::SetKeeping::Reader r);
 // past_expire.cc
 Errno applyExpire(Context& c, schema::Expire::Reader r, Answer& out);

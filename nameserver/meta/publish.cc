@@ -140,6 +140,11 @@ Errno applyPublish(Context& c, schema::Publish::Reader r, Answer& out) {
     bool relocates = isRelocation(c.store, r);
     if (relocates && !keepsLayout(c.store, *file, r)) return Errno::INVAL;
 
+    bool wasRead = r.hasAccessed() && c.store.supports(Feature::ACCESS_IN_COMMITS);
+    auto accessed = fromWire(r.getAccessed());
+    if (wasRead && accessed.nsec >= 1'000'000'000) return Errno::INVAL;
+
+    if (wasRead) setAccessTime(*file, std::min(accessed, c.now));
     putRows(c, *file, r);
     file->size = size;
     if (r.getSetMtime() && !relocates) setWriteTimes(*file, written, c.now);

@@ -108,14 +108,18 @@ void followRights(Context& c, const Inode& inode, schema::Setattr::Reader r) {
 }
 
 void putAccess(Context& c, Inode& inode, Time at) {
-  // What the kernel has let somebody read needs no right here. The time comes after the others', so that the
-  // rule of relatime does not ask for it again; but not after one that a program has set.
-  inode.atime = laterThan(inode.ctime, at);
-  if (!inode.mtimeSet && inode.mtime > inode.atime) inode.atime = laterThan(inode.mtime, at);
+  setAccessTime(inode, at);
   c.store.putInode(inode);
 }
 
 }  // namespace
+
+void setAccessTime(Inode& inode, Time at) {
+  // What the kernel has let somebody read needs no right here. The time comes after the others', so that the
+  // rule of relatime does not ask for it again; but not after one that a program has set.
+  inode.atime = laterThan(inode.ctime, at);
+  if (!inode.mtimeSet && inode.mtime > inode.atime) inode.atime = laterThan(inode.mtime, at);
+}
 
 Errno applyAccessed(Context& c, capnp::List<schema::Access>::Reader all) {
   if (all.size() > kAccessesPerCommandMax) return Errno::INVAL;

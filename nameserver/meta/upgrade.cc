@@ -26,7 +26,8 @@
 //      give every chain the same replica count.
 //  16: may have cold rules, and stripes in its chains. A program that does not know of these would not find the fragments of cold blocks.
 //  17: records the latecomers of chains (C17). A program that does not know of them would overwrite their replicas. Its commands
-//      may carry a scope of capabilities (A24), without which such a program would decide otherwise.
+//      may carry a scope of capabilities (A24), without which such a program would decide otherwise. Mounts may have queued links (D1),
+//      which such a leader would refuse. Commits may carry an access time (M11).
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

@@ -182,6 +182,7 @@ MemberProgress RaftReplicator::progress(MemberId member) {
 // --- the configuration ---
 
 void RaftReplicator::noteConfiguration() {
+  wasInGroup_ = hasBeenInGroup();
   configuration_ = decodeConfiguration(log_->lastConfiguration());
   if (transport_ != nullptr) transport_->configure(self(), configuration_);
   if (leading() && raftCoreLeads(core_)) pings_.lead(self(), leadTerm_, configuration_);

@@ -47,7 +47,8 @@ bool RaftReplicator::quorumLacksRoom() {
 bool RaftReplicator::mayBeSyncedLater() {
   // A commit that begins makes an entry behind it wait, so that what it holds is in the log.
   // Never in a group: a member that lost what it had acknowledged could help to replace an applied entry.
-  return !committer_.awaitsLogSync() && configuration_.members.size() == 1 &&
+  // Nor after leaving one, until a restart: clients have been told that they need not ask for a sync.
+  return !committer_.awaitsLogSync() && !hasBeenInGroup() &&
          log_->unsyncedBytes() < kUnsyncedBytesMax;
 }
 

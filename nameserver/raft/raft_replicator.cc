@@ -145,8 +145,12 @@ RaftReplicator::RaftReplicator(Env& env, Kv& kv, Applier& applier, ReplicatorOpt
   tasks_->add(reportCompactions());  // replay in open() may commit before start()
 
   auto address = kj::str(self());
-  RaftCoreOptions core{self(), address.cStr(), static_cast<uint32_t>(env.random.next() | 1),
-                       options.electionMs, options.heartbeatMs, 64};
+  RaftCoreOptions core{self(),
+                       address.cStr(),
+                       static_cast<uint32_t>(env.random.next() | 1),
+                       options.electionMs,
+                       options.heartbeatMs,
+                       64};
   core_ = raftCoreNew(&core);
   KJ_REQUIRE(core_ != nullptr, "no memory");
   raftCoreApplied(core_, applied_);
@@ -218,6 +222,8 @@ Task<void> RaftReplicator::run() {
       auto paf = kj::newPromiseAndFulfiller<void>();
       wakeUp_ = kj::mv(paf.fulfiller);
       co_await kj::mv(paf.promise);
+      // The other commands of the same request may share the entry.
+      if (events_.empty()) co_await kj::evalLast([]() {});
     }
   }
 }
@@ -318,6 +324,7 @@ void RaftReplicator::takeEntries(const RaftCoreUpdate& update, Durable when) {
   uint64_t last = update.entriesIndex + update.entryCount - 1;
   diskWaitBegins();
   bool synced = when == Durable::NOW || !mayBeSyncedLater();
+  if (!synced) lastDelayedIndex_ = last;
   tasks_->add(persisted(log_->append(entries.finish(), synced), last));
   if (reconfigures) noteConfiguration();
 }
@@ -465,7 +472,8 @@ LogStatus RaftReplicator::status() {
           log_->bytes(),
           full,
           committer_.freeBytes(),
-          configuration_.members.size()};
+          configuration_.members.size(),
+          hasBeenInGroup() && applied_ > lastDelayedIndex_};
 }
 
 }  // namespace dfs

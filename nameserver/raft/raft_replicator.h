@@ -92,7 +92,7 @@ struct ReplicatorOptions {
   uint32_t waitingMax = kProposalsWaitingMax;
   uint32_t electionMs = 500;
   uint32_t heartbeatMs = 100;
-  uint64_t retainBytes = 256u << 20;  // of the log, for members that are behind
+  uint64_t retainBytes = 256u << 20;   // of the log, for members that are behind
   uint32_t format = kNameStoreFormat;  // the highest that this member says it can read
 };
 
@@ -146,9 +146,9 @@ class RaftReplicator final : public Replicator {
   const Configuration& configuration() const { return configuration_; }  // the latest in the log
   bool configurationCommitted();
   Configuration appliedConfiguration() const;  // committed, and known to be so after a restart too
-  MemberId leader() const { return leader_; }                            // 0: none is heard
-  kj::Promise<void> changed() { return changed_.next(); }                // one of these two, or the term
-  Clock& clock() { return clock_; }                                      // the cluster's, while it leads
+  MemberId leader() const { return leader_; }  // 0: none is heard
+  kj::Promise<void> changed() { return changed_.next(); }  // one of these two, or the term
+  Clock& clock() { return clock_; }                        // the cluster's, while it leads
   uint64_t leaderlessMs() { return leader_ != 0 ? 0 : nowMs() - leaderLostMs_; }
   bool diverged() const { return divergedTerm_ > followedTerm_; }  // as in Pong
   bool caughtUp();
@@ -179,7 +179,8 @@ class RaftReplicator final : public Replicator {
   };
   struct Event {
     enum { PERSISTED, TIMEOUT, RECEIVE, CUT, RECONFIGURE, TRANSFER } kind;
-    uint64_t number = 0;       // PERSISTED: the index; TRANSFER: the member; RECONFIGURE: the index of the one before
+    uint64_t number =
+        0;  // PERSISTED: the index; TRANSFER: the member; RECONFIGURE: the index of the one before
     uint64_t truncations = 0;  // PERSISTED: before it was appended
     PeerMessage message = {};
     kj::Array<kj::byte> configuration = nullptr;
@@ -227,6 +228,7 @@ class RaftReplicator final : public Replicator {
   bool diskFull();
   bool quorumLacksRoom();
   bool mayBeSyncedLater();
+  bool hasBeenInGroup() const { return wasInGroup_ || configuration_.members.size() > 1; }
 
   Env& env_;
   Applier& applier_;
@@ -248,13 +250,15 @@ class RaftReplicator final : public Replicator {
   std::map<uint64_t, Tail> tail_;
 
   uint64_t applied_;
-  uint64_t persisted_ = 0;     // of the log, as the core has heard
+  uint64_t persisted_ = 0;  // of the log, as the core has heard
   uint64_t truncations_ = 0;
-  uint64_t persisting_ = 0;    // writes of entries or of the vote that are under way
-  uint64_t diskWaitMs_ = 0;    // since when none of them has ended
-  uint64_t noRoomMs_ = 0;      // when it last dropped the leader's entries; 0: never
-  uint64_t followedTerm_ = 0;  // the last whose appends it has taken
-  uint64_t divergedTerm_ = 0;  // the last whose leader lacks entries that are committed here
+  uint64_t lastDelayedIndex_ = 0;  // of the entries that were appended without a sync
+  bool wasInGroup_ = false;        // before the present configuration
+  uint64_t persisting_ = 0;        // writes of entries or of the vote that are under way
+  uint64_t diskWaitMs_ = 0;        // since when none of them has ended
+  uint64_t noRoomMs_ = 0;          // when it last dropped the leader's entries; 0: never
+  uint64_t followedTerm_ = 0;      // the last whose appends it has taken
+  uint64_t divergedTerm_ = 0;      // the last whose leader lacks entries that are committed here
   bool makingRoom_ = false;
   bool transferring_ = false;
   uint64_t leadTerm_ = 0;      // 0: does not lead

@@ -34,6 +34,8 @@ struct LogStatus {
   bool full;  // what makes something new is refused, for want of room on the disk
   uint64_t freeBytes;
   size_t members;  // of the group
+  bool
+      syncsEverything;  // all that it has applied or will apply is on the disks of a majority by then
 };
 
 using CommandMessage = kj::Own<capnp::MallocMessageBuilder>;  // root: schema::Command

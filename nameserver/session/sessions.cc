@@ -85,7 +85,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       commands_(queries, replicator, cluster, grace_, leases_, caches_, admission_, proposer_,
                 replies_),
       ordered_(queries, replicator, cluster, stamper_, table_, grace_, holders_, leases_, caches_,
-               quotaAdmission_, tasks_),
+               quotaAdmission_, commands_, tasks_),
       reports_(clock_, queries, cluster, table_, grace_, pins_, leases_.table(), locks_) {
   self_->sessions = this;
   startTasks(predecessorMs == 0 ? grace_.startMs() : predecessorMs);
@@ -199,6 +199,7 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE(release, Release, leases_)
   DFS_ROUTE(releasing, Releasing, leases_)
   DFS_ROUTE(apply, Apply, commands_)
+  DFS_ROUTE(publishMany, PublishMany, commands_)
   DFS_ROUTE(sync, Sync, commands_)
   DFS_ROUTE(applyInOrder, ApplyInOrder, ordered_)
   DFS_ROUTE(takeOver, TakeOver, ordered_)
@@ -281,7 +282,15 @@ class Sessions::SessionRouter final : public schema::Session::Server {
         return startFairly(owner_->get().fairQueue_, session.id, params, results, start);
       });
     };
-    return replyWith(results, run(kind, audited));
+    auto handled = run(kind, audited);
+    if constexpr (requires { results.getGrant().getLease(); }) {
+      handled = handled.then([this, results](Errno err) {
+        owner_->get().leases_.replying(caller_, InodeId(results.asReader().getAttr().getIno()),
+                                       results.asReader().getGrant().getSequence());
+        return err;
+      });
+    }
+    return replyWith(results, kj::mv(handled));
   }
 
   template <typename Params> void count(LiveSession& session, Params params) {

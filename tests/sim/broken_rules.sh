@@ -56,7 +56,17 @@ S10-waits-count-from-the-last-word	nameserver/session/sessions.cc	(predecessorMs
 S11-late-replies-are-refused	fuse-client/remote/session.h	if (isUnconfirmed && !hasCacheRightFrom(number))	if (!BROKEN && isUnconfirmed && !hasCacheRightFrom(number))
 S11-only-under-the-right	fuse-client/remote/session.cc	listener_->hasCacheRight();	(BROKEN || listener_->hasCacheRight());
 S1-evictions-wait-for-the-right	nameserver/session/base/session_table.cc	nowMs < session.cacheRightEndsMs)	!BROKEN && nowMs < session.cacheRightEndsMs)
-Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	configuration_.members.size() == 1 &&	(BROKEN || configuration_.members.size() == 1) &&
+Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	!hasBeenInGroup() &&	(BROKEN || !hasBeenInGroup()) &&
+Y9-only-a-group-needs-no-sync	fuse-client/meta/op_log.cc	if (session_.leader().syncsEverything &&	if ((BROKEN || session_.leader().syncsEverything) &&
+Y4-only-times-go-before-the-data	fuse-client/file/flusher.cc	pending.rows.empty() && pending.size == contents.publishedSize();	pending.rows.empty() && (BROKEN || pending.size == contents.publishedSize());
+Y4-the-stores-are-awaited	fuse-client/file/flusher.cc	auto synced = co_await kj::mv(syncing);	if (BROKEN) co_return err; auto synced = co_await kj::mv(syncing);
+M1-a-dropped-name-is-forgotten	fuse-client/meta/metadata_cache.cc	--found->second.dropsLeft;	--found->second.dropsLeft; if (BROKEN) return true;
+M1-a-directory-stays-watched	nameserver/session/leases/watches.cc	if (std::ranges::count(dropped, entry.ino) != 0)	if (BROKEN || std::ranges::count(dropped, entry.ino) != 0)
+M3-the-old-name-is-free	nameserver/session/commands/command_replies.cc	if (queries_.lookup(directory, rename.getFromName())	if (!BROKEN && queries_.lookup(directory, rename.getFromName())
+M11-a-commit-carries-the-time	fuse-client/file/flusher.cc	if (access) toWire(	if (!BROKEN && access) toWire(
+D1-links-stay-under-their-rules	fuse-client/meta/write_behind.cc	&& leases_.mayLink(file, InodeId(link.getParent()))	&& (BROKEN || leases_.mayLink(file, InodeId(link.getParent())))
+D5-a-lost-link-is-reported	fuse-client/meta/metadata_replay.cc	if (err == Errno::OK) continue;	if (err == Errno::OK || (BROKEN && step.root().getDo().isLink())) continue;
+S4-an-unlogged-grant-needs-a-round	nameserver/session/leases/lease_service.cc	return holders_.wouldLog(	return BROKEN || holders_.wouldLog(
 X2-preconditions	nameserver/meta/preconditions.cc	if (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced))	if (!BROKEN && (!holds(precondition.subject, subject) || !holds(precondition.replaced, replaced)))
 N2-who-lost-entries-does-not-vote	nameserver/raft/pings.cc	lastIndex < found->second;	!BROKEN && lastIndex < found->second;
 Q4-reservations-count	nameserver/session/quotas/quota_ledger.cc	quota.room().less(reservedUnder(quota.directory))	quota.room().less(BROKEN ? Usage() : reservedUnder(quota.directory))

@@ -8,6 +8,7 @@
 //   4. After a crash with a prompt successor nothing is lost, their first look finds all of it, and
 //      client 0 keeps its lock.
 //   5. Once its session has ended, every name that the others were shown stays, unless they remove it.
+//   6. A link that it has made into a third directory is there, unless an fsync reports a loss.
 // With classes, the root's policy changes and all files are converted while its session has ended.
 // That counts as looking, and what it then writes again must meet the new policy.
 
@@ -115,6 +116,7 @@ class ReplayRaces {
     KJ_REQUIRE(!holdsLock_ || get(locking(vfs(0), lock_, LockKind::WRITE)) == Errno::OK);
     for (auto* name : {"a", "b"})
       directories_.push_back(get(vfs(0).mkdir(kRootInode, name, 0755, {}))->ino);
+    linksDirectory_ = get(vfs(0).mkdir(kRootInode, "links", 0755, {}))->ino;
     for (uint64_t i = 0; i < 2 * kNames; ++i) {
       auto place = anyPlace();
       if (mineAt(place)) continue;
@@ -180,10 +182,11 @@ class ReplayRaces {
     // False: the call waits for a server, so it may or may not happen.
     auto place = anyPlace(), to = anyPlace();
     auto ino = mineAt(place), replaced = mineAt(to);
-    auto kind = random_.below(10);
+    auto kind = random_.below(11);
     recent_.push_back(place);
-    bool returned = !ino       ? createMine(place)
-                    : kind < 3 ? unlinkMine(ino, place)
+    bool returned = !ino         ? createMine(place)
+                    : kind == 10 ? linkMine(ino)
+                    : kind < 3   ? unlinkMine(ino, place)
                     : kind < 6 && replaced != ino && !written_.contains(ino)
                         ? renameMine(ino, place, to)
                     : kind < 7 ? overwriteMine(ino)
@@ -224,6 +227,13 @@ class ReplayRaces {
     if (auto replaced = mineAt(to)) mine_[replaced] = {Place()};
     mine_[ino].place = to;
     return true;
+  }
+
+  bool linkMine(InodeId ino) {
+    auto name = "l" + std::to_string(links_.size());
+    auto made = soon(vfs(0).link(ino, linksDirectory_, name, {}), kj::str("link ", ino).cStr());
+    if (made) links_[name] = ino;
+    return made.has_value();
   }
 
   bool overwriteMine(InodeId ino) {
@@ -447,6 +457,13 @@ class ReplayRaces {
     }
   }
 
+  void checkLinks() {
+    for (auto& [name, ino] : links_) {
+      auto found = get(other().lookup(linksDirectory_, name));
+      if (!found.ok() || found->ino != ino) journal_.fail("the link " + name + " is lost");
+    }
+  }
+
   void check() {
     cluster_.pass(20'000);
     bool isReported = false;
@@ -457,6 +474,7 @@ class ReplayRaces {
     bool mayLose = interruption_ != CRASH && (!onlyLook_ || holdsLock_ || takesOldName_);
     if (isReported && !mayLose) journal_.fail("client 0 has lost work that nobody overtook");
     if (!isReported && !removedByOthers_) compare(mine_, disturbed_, "of client 0's work");
+    if (!isReported) checkLinks();
     if (onlyLook_ && !holdsLock_) checkUnsentFiles();
     if (admin_) admin_->finalCheck();
     if (cold_) cold_->finalCheck();
@@ -474,13 +492,15 @@ class ReplayRaces {
   const bool onlyLook_ = random_.chance(25);
   const bool holdsLock_ = random_.chance(interruption_ == CRASH ? 70 : 15);
   std::vector<InodeId> directories_;
+  InodeId linksDirectory_;
+  std::map<std::string, InodeId> links_;
   FileHandle lock_ = 0, theirLock_ = 0;
   std::map<InodeId, FileHandle> handles_;  // client 0's
   std::vector<Place> recent_;              // where it has worked
   Expectations mine_, theirs_;
-  std::set<InodeId> disturbed_;  // by the others, or by a call without an answer
-  std::set<InodeId> written_;    // by client 0, without a sync
-  std::set<InodeId> unsent_;     // created by client 0 after it was cut off
+  std::set<InodeId> disturbed_;     // by the others, or by a call without an answer
+  std::set<InodeId> written_;       // by client 0, without a sync
+  std::set<InodeId> unsent_;        // created by client 0 after it was cut off
   std::map<Place, InodeId> shown_;  // to the others, since its session has ended
   bool sendsNothing_ = false, takesOldName_ = false, hasEnded_ = false;
   bool removedByOthers_ = false;

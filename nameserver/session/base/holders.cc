@@ -71,10 +71,16 @@ void Holders::noteAttached(const LiveSession& session) {
   if (!session.followsLeader) note({InodeId(), session.id, true});
 }
 
+bool Holders::wouldLog(const Holder& holder) const {
+  auto found = records_.find(keyOf(holder));
+  return active_ && (found == records_.end() || found->second.session != holder.session ||
+                     found->second.leaving);
+}
+
 void Holders::note(const Holder& holder) {
   if (!active_) return;
+  if (wouldLog(holder)) enqueue(holder, true);
   auto& record = records_[keyOf(holder)];
-  if (record.session != holder.session || record.leaving) enqueue(holder, true);
   record = {.session = holder.session, .heldMs = env_.clock.bootMs(), .writes = record.writes};
 }
 

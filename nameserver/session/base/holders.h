@@ -35,17 +35,18 @@ class Holders {
 
   void addSource(Source& source) { sources_.push_back(&source); }  // it outlives run()
   std::vector<Holder> inherited();  // at the start of a term: what live sessions may hold
-  Task<void> run();  // for ever
+  Task<void> run();                 // for ever
 
   bool active() const { return active_; }
   void activateInGroup();  // if it has several members. REQUIRES: the grace period is over.
 
   void note(const Holder& holder);
+  bool wouldLog(const Holder& holder) const;  // note() would propose an entry
   void noteAttached(const LiveSession& session);
   // A client that does not follow the leader is recorded as a lock on inode 0.
-  void noteCreated(InodeId ino);  // after a create that may have recorded its holder itself
-  void noteWriter(const Holder& lease);    // as note(), and it may write
-  bool mayHaveWriter(InodeId ino) const;   // since its data version was stored
+  void noteCreated(InodeId ino);          // after a create that may have recorded its holder itself
+  void noteWriter(const Holder& lease);   // as note(), and it may write
+  bool mayHaveWriter(InodeId ino) const;  // since its data version was stored
   void removeWritersOf(SessionId fenced);  // now, since it will not take those leases again
   void setVersionSource(std::function<uint64_t(InodeId)> count) { versionOf_ = kj::mv(count); }
   bool pending(SessionId session) const { return awaited_.contains(session); }

@@ -45,6 +45,7 @@ struct LiveSession {
   bool chargesHoles = false;
   bool obeysLimits = false;
   bool knowsPolicies = false;
+  bool takesEarlyRecalls = false;
   std::string programVersion;
   uint32_t recoveries = 0;
   bool delaysNames = false;
@@ -60,8 +61,8 @@ struct LiveSession {
   kj::Maybe<schema::Callback::Client> callback;  // null: disconnected
   kj::Own<Gate> reclaimed = kj::heap<Gate>();
   std::vector<SessionId> predecessors;  // whose locks it may claim (U8)
-  kj::Canceler canceler;              // of its calls
-  uint32_t calls = 0, lockCalls = 0;  // in flight; lock() has its own limit because it may block
+  kj::Canceler canceler;                // of its calls
+  uint32_t calls = 0, lockCalls = 0;    // in flight; lock() has its own limit because it may block
 
   SessionLoad load;
   uint64_t heardMs = 0;
@@ -120,7 +121,7 @@ class SessionTable {
   bool isUnresponsive(const LiveSession& session) const;
 
   // --- a client's right to its cache (M2)
-  void inheritRights(uint64_t untilMs);  // of all sessions; before the first attach
+  void inheritRights(uint64_t untilMs);                 // of all sessions; before the first attach
   void extendCacheRight(SessionId id, uint64_t forMs);  // before the reply that does so
   void endCacheRight(LiveSession& session);             // the client is known not to use it
 
@@ -128,8 +129,8 @@ class SessionTable {
   void end(SessionId id) { beginEnd(id, true); }
   void evict(SessionId id, kj::StringPtr why);
   void evictIfUnresponsive(SessionId id, kj::StringPtr why);
-  void evictAbandoned();  // even if nobody needs what they hold (S2)
-  void evictRevoked();    // A11
+  void evictAbandoned();             // even if nobody needs what they hold (S2)
+  void evictRevoked();               // A11
   kj::Promise<void> revokedEnded();  // the ends that evictRevoked() has begun are committed
 
  private:

@@ -47,7 +47,9 @@ Task<Errno> BlockMaps::rows(CallOrigin caller, Rpc::RowsParams::Reader params,
 Task<Errno> BlockMaps::acquire(CallOrigin caller, Rpc::AcquireParams::Reader params,
                                Rpc::AcquireResults::Builder results) {
   auto err = co_await grantLease(caller, params, results);
-  if (err != Errno::OK) leases_.table().endReservation(InodeId(params.getIno()), caller.session);
+  if (err == Errno::OK) co_return err;
+  co_await replicator_.confirm();  // a deposed leader's refusal may be wrong
+  leases_.table().endReservation(InodeId(params.getIno()), caller.session);
   co_return err;
 }
 
@@ -55,7 +57,8 @@ Task<Errno> BlockMaps::grantLease(CallOrigin caller, Rpc::AcquireParams::Reader 
                                   Rpc::AcquireResults::Builder results) {
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
-  co_await replicator_.confirm();
+  bool isConfirmed = leases_.table().holder(ino) == caller.session;
+  if (isConfirmed) co_await replicator_.confirm();
   auto attr = regularFile(caller, ino);
   if (!attr.ok()) co_return attr.err();
   bool relocates = params.getRelocates();
@@ -79,10 +82,10 @@ Task<Errno> BlockMaps::grantLease(CallOrigin caller, Rpc::AcquireParams::Reader 
     bool isNew = !isHolder();
     if (isNew) hold = co_await leases_.table().toGrant(ino, caller.session);
     invalidation = caches_.watches().begin({{ino, "", false}}, caller.session);
-    if (isNew) {
-      co_await invalidation->forgotten();
+    if (isNew) co_await invalidation->forgotten();
+    // S4. Committing the holder's record shows as much.
+    if (isNew ? !leases_.grantIsLogged(ino, caller.session) : !isConfirmed)
       co_await replicator_.confirm();
-    }
   } while (isBarred());
   auto err = replyWithLease(caller, ino, relocates, results);
   if (err == Errno::OK) results.setCount(invalidation->count());

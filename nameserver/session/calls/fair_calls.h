@@ -39,11 +39,16 @@ template <typename Params, typename Results, typename Start>
 kj::Promise<schema::Errno> startFairly(FairQueue& queue, SessionId id, Params params,
                                        Results results, Start start) {
   if constexpr (std::is_same_v<Params, schema::Session::ApplyInOrderParams::Reader>) {
-    auto work = params.getCommands().size() * FairQueue::kCommandWork;
+    auto work =
+        (params.getCommands().size() + params.getPublishes().size()) * FairQueue::kCommandWork;
     queue.charge(id, work);
     results.setBatchMax(queue.batchMax(id));
     if (!queue.mustWait(id)) return start();
     return startInTurn(queue.turn(id, FairQueue::kCallWork + work), start);
+  } else if constexpr (std::is_same_v<Params, schema::Session::PublishManyParams::Reader>) {
+    // It does not wait: an fsync or a recall may depend on it.
+    queue.charge(id, params.getCalls().size() * FairQueue::kCommandWork);
+    return start();
   } else if constexpr (ListingResults<Results>) {
     auto listed = queue.mustWait(id) ? startInTurn(queue.listingTurn(id), start) : start();
     return listed.then([&queue, id, results](schema::Errno err) {

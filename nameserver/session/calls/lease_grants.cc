@@ -25,10 +25,8 @@ uint64_t LeaseGrants::offer(SessionId id, const InodeAttr& attr, schema::Attr::B
   auto session = sessions_.find(id);
   if (session != nullptr && session->restrictions && !session->ownsDirectories) return 0;
   if (!mayGrantUnasked(id, attr)) return 0;
-  if (attr.kind == schema::Kind::DIRECTORY) {
-    replied.setQuota(quotas_.quotaOf(attr.ino).value);
-    describePolicy(attr.ino, replied);
-  }
+  replied.setQuota(quotas_.quotaOf(attr.ino).value);
+  describePolicy(attr.ino, replied);
   return leases_.table().offer(attr.ino, id);
 }
 

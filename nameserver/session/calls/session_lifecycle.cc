@@ -103,11 +103,12 @@ void SessionLifecycle::negotiate(LiveSession& session, AttachParams params) {
   session.chargesHoles = params.getChargesHoles();
   session.obeysLimits = params.getObeysLimits();
   session.knowsPolicies = params.getKnowsPolicies();
+  session.takesEarlyRecalls = params.getTakesEarlyRecalls();
   session.programVersion =
       std::string_view(params.getProgramVersion().cStr()).substr(0, kTextBytesMax);
   session.recoveries = params.getRecoveries();
   holders_.noteAttached(session);
-  caches_.watches().attached(session.id, params.getRemembers());
+  caches_.watches().attached(session.id, params.getRemembers(), params.getDropsNames());
 }
 
 bool SessionLifecycle::delaysNames(schema::Names wanted) {
@@ -128,6 +129,11 @@ void SessionLifecycle::describe(const LiveSession& session, AttachResults result
   results.setTakesGranted(true);
   results.setDelaysNames(session.delaysNames);
   results.setTakesOrdered(session.takesOrdered);
+  results.setSendsEarlyRecalls(session.takesEarlyRecalls);
+  results.setOrdersLinks(!session.restrictions &&
+                         queries_.store().supports(Feature::ORDERED_LINKS));
+  results.setCommitsAccess(queries_.store().supports(Feature::ACCESS_IN_COMMITS));
+  results.setPublishesMany(!session.restrictions);
 }
 
 Task<Errno> SessionLifecycle::renew(CallOrigin caller, Rpc::RenewParams::Reader params,
@@ -140,7 +146,9 @@ Task<Errno> SessionLifecycle::renew(CallOrigin caller, Rpc::RenewParams::Reader 
   toWire(stamper_.now(), results.initNow());
   results.setIndex(cluster_.moment().index);
   results.setDrop(caches_.watches().lastDrop(caller.session));
-  results.setRoom(!replicator_.status().full);
+  auto log = replicator_.status();
+  results.setRoom(!log.full);
+  results.setSyncsEverything(log.syncsEverything);
   caches_.watches().renewed(caller.session);
   co_return Errno::OK;
 }

@@ -39,6 +39,37 @@ Task<Errno> CommandPipeline::apply(CallOrigin caller, Rpc::ApplyParams::Reader p
   co_return Errno::OK;
 }
 
+Task<Errno> CommandPipeline::publishMany(CallOrigin caller, Rpc::PublishManyParams::Reader params,
+                                         Rpc::PublishManyResults::Builder results) {
+  auto calls = params.getCalls();
+  if (!arePublishes(calls)) co_return Errno::INVAL;
+  co_await publishAll(caller, calls, results.initReplies(calls.size()));
+  co_return Errno::OK;
+}
+
+bool CommandPipeline::arePublishes(Calls calls) {
+  for (auto call : calls) {
+    if (!call.getCommand().getDo().isPublish()) return false;
+  }
+  return calls.size() <= kPublishesPerCallMax;
+}
+
+kj::Promise<void> CommandPipeline::publishAll(CallOrigin caller, Calls calls,
+                                              capnp::List<Rpc::ApplyResults>::Builder replies) {
+  auto applied = kj::heapArrayBuilder<kj::Promise<void>>(calls.size());
+  for (unsigned i = 0; i < calls.size(); ++i) {
+    kj::Promise<Errno> one = apply(caller, calls[i], replies[i]);
+    // What a retry cannot cure fails only its own command.
+    one = one.catch_([](kj::Exception&& e) -> kj::Promise<Errno> {
+      if (e.getType() != kj::Exception::Type::FAILED) return kj::mv(e);
+      KJ_LOG(ERROR, "a file's commit has failed", e);
+      return Errno::IO;
+    });
+    applied.add(one.then([reply = replies[i]](Errno err) mutable { reply.setErr(err); }));
+  }
+  return kj::joinPromises(applied.finish());
+}
+
 kj::Own<Watches::Change> CommandPipeline::invalidate(SessionId id,
                                                      Rpc::ApplyParams::Reader params) {
   auto touched = touchedNow(queries_, params.getCommand());

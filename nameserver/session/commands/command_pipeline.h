@@ -30,6 +30,12 @@ class CommandPipeline {
   Task<Errno> apply(CallOrigin caller, Rpc::ApplyParams::Reader params,
                     Rpc::ApplyResults::Builder results);
   // Returns an error only for a malformed command. Other refusals are in the outcome.
+  Task<Errno> publishMany(CallOrigin caller, Rpc::PublishManyParams::Reader params,
+                          Rpc::PublishManyResults::Builder results);
+  using Calls = capnp::List<Rpc::ApplyParams>::Reader;
+  static bool arePublishes(Calls calls);  // and not too many
+  kj::Promise<void> publishAll(CallOrigin caller, Calls calls,
+                               capnp::List<Rpc::ApplyResults>::Builder replies);
   Task<Errno> sync(CallOrigin caller, Rpc::SyncParams::Reader params,
                    Rpc::SyncResults::Builder results);
   uint64_t commandCount() const { return commandCount_; }

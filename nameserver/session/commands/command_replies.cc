@@ -63,12 +63,39 @@ void CommandReplies::build(SessionId id, Rpc::ApplyParams::Reader params, Pendin
   applied.holds.erase(subject.parent);
   if (params.getOwn() && uncontended && parent.ok())
     results.setParentGrant(grants_.offer(id, *parent, results.getParent()));
+  if (params.getOwn() && !uncontended) leases_.table().noteWatchedChange(subject.parent, id);
+  if (params.getOwn() && params.getWantsParent() && what.isLink() && hasAttr)
+    offerSource(id, subject.ino, results);
   bool hasName = parent.ok() && isEntryUnchanged(queries_, command, subject.ino);
+  if (parent.ok() && what.isRename()) hasName = addRenamed(id, what.getRename(), results);
   auto keep = results.initKeep();
   caches_.allowNames(id, hasName ? subject.parent : InodeId(), keep);
-  keep.setAttr(hasAttr && attr->nlink != 0 && caches_.allowAttributes(id, *attr));
+  // The next holder would wait for their invalidation.
+  bool isHandedOver = what.isPublish() && leases_.table().isWantedForGrant(subject.ino);
+  keep.setAttr(hasAttr && attr->nlink != 0 && !isHandedOver && caches_.allowAttributes(id, *attr));
   bool isMkdir = keep.getAttr() && what.isCreate() && attr->kind == schema::Kind::DIRECTORY;
   keep.setEmpty(isMkdir && queries_.readdir(attr->ino, 0, 1)->empty());
+}
+
+bool CommandReplies::addRenamed(SessionId id, schema::Rename::Reader rename,
+                                Rpc::ApplyResults::Builder results) {
+  InodeId directory(rename.getToParent());
+  if (rename.getFromParent() != directory.value || leases_.confinementOf(id)) return false;
+  if (queries_.lookup(directory, rename.getFromName()).err() != Errno::NO_ENT) return false;
+  auto entry = queries_.lookup(directory, rename.getToName());
+  if (!entry.ok()) return false;
+  auto renamed = queries_.getattr(entry->ino);
+  if (!renamed.ok() || !caches_.allowAttributes(id, *renamed)) return false;
+  grants_.describe(*renamed, results.initRenamed());
+  return true;
+}
+
+void CommandReplies::offerSource(SessionId id, InodeId file, Rpc::ApplyResults::Builder results) {
+  auto store = queries_.store();
+  auto source = queries_.getattr(meta::countedIn(store, file));
+  if (!source.ok()) return;
+  grants_.describe(*source, results.initSource());
+  results.setSourceGrant(grants_.offer(id, *source, results.getSource()));
 }
 
 bool CommandReplies::addInode(SessionId id, const InodeAttr& attr, bool created,

@@ -25,6 +25,9 @@ class CommandReplies {
   void notePublished(SessionId id, schema::Publish::Reader publish);
   void addAccessed(SessionId id, capnp::List<schema::Access>::Reader accesses,
                    Rpc::ApplyResults::Builder results);
+  bool addRenamed(SessionId id, schema::Rename::Reader rename, Rpc::ApplyResults::Builder results);
+  // False: its names may not be cached.
+  void offerSource(SessionId id, InodeId file, Rpc::ApplyResults::Builder results);  // of a link
   bool addInode(SessionId id, const InodeAttr& attr, bool created,
                 Rpc::ApplyResults::Builder results);
   // False: another client holds it, or the session may not see it.

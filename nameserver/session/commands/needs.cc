@@ -105,9 +105,10 @@ std::vector<InodeId> directoriesOpenedBy(Queries& queries, schema::Command::Read
 bool mayBeOrdered(schema::Command::Reader command) {
   auto what = command.getDo();
   if (what.isCreate()) return !what.getCreate().getUnnamed() && what.getCreate().getIno() != 0;
-  if (what.isSetattr()) return !what.getSetattr().getSet().getSize() && !what.getSetattr().getAccess();
+  if (what.isSetattr())
+    return !what.getSetattr().getSet().getSize() && !what.getSetattr().getAccess();
   if (what.isRename()) return !what.getRename().getExchange() && !what.getRename().getWhiteout();
-  return what.isSetxattr() || what.isUnlink();
+  return what.isSetxattr() || what.isUnlink() || what.isLink();
 }
 
 }  // namespace dfs

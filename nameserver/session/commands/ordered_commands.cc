@@ -59,8 +59,17 @@ Task<Errno> OrderedCommands::applyInOrder(CallOrigin caller, Rpc::ApplyInOrderPa
   auto id = caller.session;
   auto commands = params.getCommands();
   if (auto refusal = checkOrdered(commands, id); refusal != Errno::OK) co_return refusal;
+  auto publishes = params.getPublishes();
+  if (!CommandPipeline::arePublishes(publishes)) co_return Errno::INVAL;
   co_await grace_.admit(caller);
-  auto done = co_await apply(caller, commands, params.getKeepTimes());
+  // They need the leases and the names of the whole batch, and are proposed right behind it.
+  std::optional<kj::Promise<void>> published;
+  kj::Function<void()> publish = [&]() {
+    if (publishes.size() != 0)
+      published = pipeline_.publishAll(caller, publishes, results.initPublished(publishes.size()));
+  };
+  auto done = co_await apply(caller, commands, params.getKeepTimes(), kj::mv(publish));
+  if (published) co_await kj::mv(*published);
   if (done->isTooOld) co_return Errno::AGAIN;
   done->tellRefusals(results);
   results.setCount(caches_.watches().count(id));
@@ -93,7 +102,7 @@ Task<Errno> OrderedCommands::takeOver(CallOrigin caller, Rpc::TakeOverParams::Re
   successor.predecessors.assign(predecessors.begin(), predecessors.end());
   if (successor.reclaimed->isOpen()) successor.reclaimed = kj::heap<Gate>();
   if (!sender) co_return Errno::OK;
-  auto done = co_await apply(origin, commands, false);
+  auto done = co_await apply(origin, commands, false, []() {});
   // The state machine refuses the commands of a session that has ended meanwhile.
   if (!maySucceed(sessions_.current(caller), sessions_.find(sender))) co_return Errno::STALE;
   done->tellRefusals(results);
@@ -109,7 +118,8 @@ bool OrderedCommands::acceptsInherited(SessionId sender) {
 }
 
 Task<kj::Own<OrderedCommands::Batch>> OrderedCommands::apply(CallOrigin sender, Commands commands,
-                                                             bool keepsTimes) {
+                                                             bool keepsTimes,
+                                                             kj::Function<void()> whenAllProposed) {
   bool isRestricted = sessions_.current(sender).restrictions.has_value();
   auto batch = kj::heap<Batch>();
   batch->outcomes.resize(commands.size(), Errno::STALE);
@@ -129,9 +139,11 @@ Task<kj::Own<OrderedCommands::Batch>> OrderedCommands::apply(CallOrigin sender, 
     auto confinement = leases_.confinementOf(sender.session).value();
     if (!batch->restricted->isStillAdmitted(confinement)) batch->commands.clear();
   }
+  bool isWhole = batch->commands.size() == commands.size();
   auto applied = propose(sender.session, commands, *batch);
   auto pair = kj::newPromiseAndFulfiller<kj::Own<Batch>>();
   tasks_.add(keepUntilApplied(kj::mv(applied), kj::mv(batch), kj::mv(pair.fulfiller)));
+  if (isWhole) whenAllProposed();
   auto done = co_await kj::mv(pair.promise);
   done->invalidations.clear();
   done->relinked.recallChanged(queries_, leases_);
@@ -162,7 +174,7 @@ void OrderedCommands::addAdmitted(SessionId id, Commands commands, Batch& batch)
   auto confinement = leases_.confinementOf(id).value();
   for (auto one : commands) {
     auto command = one.getCommand();
-    if (!mayBeOrdered(command)) return;
+    if (!mayBeOrdered(command) || command.getDo().isLink()) return;
     if (queries_.isAnswered(fromWire(command.getRequest()))) {
       // It only fetches its stored outcome, and its inodes may be gone. It gets nothing else.
       batch.commands.push_back(stamper_.asStamped(command));

@@ -10,6 +10,7 @@
 //   3. A restricted session has one batch in flight, which passes RestrictedBatch (A22).
 
 #include "common/async/waiting.h"
+#include "nameserver/session/commands/command_pipeline.h"
 #include "nameserver/session/leases/client_caches.h"
 #include "nameserver/session/leases/lease_service.h"
 #include "nameserver/session/quotas/quota_admission.h"
@@ -25,7 +26,7 @@ class OrderedCommands {
   OrderedCommands(Queries& queries, Replicator& replicator, RollbackDetector& cluster,
                   Stamper& stamper, SessionTable& sessions, GracePeriod& grace, Holders& holders,
                   LeaseService& leases, ClientCaches& caches, QuotaAdmission& quotas,
-                  kj::TaskSet& tasks)
+                  CommandPipeline& pipeline, kj::TaskSet& tasks)
       : queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
@@ -36,6 +37,7 @@ class OrderedCommands {
         leases_(leases),
         caches_(caches),
         quotas_(quotas),
+        pipeline_(pipeline),
         tasks_(tasks) {}
   KJ_DISALLOW_COPY(OrderedCommands);
 
@@ -50,7 +52,8 @@ class OrderedCommands {
 
   using Commands = capnp::List<Rpc::Ordered>::Reader;
 
-  Task<kj::Own<Batch>> apply(CallOrigin sender, Commands commands, bool keepsTimes);
+  Task<kj::Own<Batch>> apply(CallOrigin sender, Commands commands, bool keepsTimes,
+                             kj::Function<void()> whenAllProposed);
   bool acceptsInherited(SessionId sender);
   Task<void> addRestricted(CallOrigin sender, Commands commands, Batch& batch);
   void addAdmitted(SessionId id, Commands commands, Batch& batch);
@@ -71,6 +74,7 @@ class OrderedCommands {
   LeaseService& leases_;
   ClientCaches& caches_;
   QuotaAdmission& quotas_;
+  CommandPipeline& pipeline_;
   kj::TaskSet& tasks_;
   uint64_t commandCount_ = 0;
   std::set<SessionId> restrictedInFlight_;

@@ -6,8 +6,8 @@ ClientCaches::ClientCaches(Env& env, SessionTable& sessions, LeaseTable& leases)
     : env_(env),
       sessions_(sessions),
       leases_(leases),
-      watches_(env, [this](SessionId id, uint64_t count, const std::vector<InodeId>& inos) {
-        return invalidate(id, count, inos);
+      watches_(env, [this](SessionId id, uint64_t count, const Watches::Drop& what) {
+        return invalidate(id, count, what);
       }) {
   sessions.observe(*this);
 }
@@ -23,18 +23,26 @@ void ClientCaches::allowNames(SessionId id, InodeId directory, schema::Keep::Bui
   keep.setName(directory && watches_.mayKeep(id, directory));
 }
 
-kj::Promise<void> ClientCaches::invalidate(SessionId id, uint64_t count,
-                                           const std::vector<InodeId>& inos) {
+kj::Promise<Watches::Dropped> ClientCaches::invalidate(SessionId id, uint64_t count,
+                                                       const Watches::Drop& what) {
   auto callback = sessions_.callbackOf(id);
   if (callback == nullptr) return kj::NEVER_DONE;
   auto request = callback->dropRequest();
   request.setCount(count);
-  auto list = request.initInos(inos.size());
-  for (unsigned i = 0; i < list.size(); ++i) list.set(i, inos[i].value);
+  auto list = request.initInos(what.inos.size());
+  for (unsigned i = 0; i < list.size(); ++i) list.set(i, what.inos[i].value);
+  auto entries = request.initEntries(what.entries.size());
+  for (unsigned i = 0; i < entries.size(); ++i) {
+    entries[i].setDirectory(what.entries[i].ino.value);
+    entries[i].setName(meta::bytesOf(what.entries[i].name));
+  }
   // The RPC outlives its waiter, because a cancelled call may never arrive.
-  auto pair = kj::newPromiseAndFulfiller<void>();
-  sessions_.sendHint(request.send().ignoreResult().then(
-      [done = kj::mv(pair.fulfiller)]() mutable { done->fulfill(); }));
+  auto pair = kj::newPromiseAndFulfiller<Watches::Dropped>();
+  sessions_.sendHint(request.send().then([done = kj::mv(pair.fulfiller)](auto&& answer) mutable {
+    Watches::Dropped dropped;
+    for (auto ino : answer.getDropped()) dropped.emplace_back(ino);
+    done->fulfill(kj::mv(dropped));
+  }));
   return kj::mv(pair.promise);
 }
 

@@ -26,7 +26,7 @@ class ClientCaches final : private SessionObserver {
 
  private:
   void sessionEnded(SessionId id, bool clean) override { watches_.ended(id, clean); }
-  kj::Promise<void> invalidate(SessionId id, uint64_t count, const std::vector<InodeId>& inos);
+  kj::Promise<Watches::Dropped> invalidate(SessionId id, uint64_t count, const Watches::Drop& what);
 
   Env& env_;
   SessionTable& sessions_;

@@ -16,6 +16,12 @@ void Contention::used(InodeId ino, SessionId session) {
   if (std::exchange(found->second.lastUser, session) != session) found->second.refusals = 0;
 }
 
+void Contention::changed(InodeId ino, SessionId session) {
+  used(ino, session);
+  auto found = contended_.find(ino);
+  if (found != contended_.end() && found->second.refusals < kRefusalsMax) ++found->second.refusals;
+}
+
 bool Contention::mayOffer(InodeId ino, SessionId session) {
   used(ino, session);
   auto found = contended_.find(ino);

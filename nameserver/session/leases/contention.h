@@ -14,6 +14,8 @@ class Contention {
  public:
   void recalled(InodeId ino, uint64_t nowMs) { contended_[ino] = {.recalledMs = nowMs}; }
   void used(InodeId ino, SessionId session);
+  void changed(InodeId ino,
+               SessionId session);  // counts as a refusal: another client still caches it
   bool mayOffer(InodeId ino, SessionId session);  // counts the refusal
   bool contains(InodeId ino) const { return contended_.contains(ino); }
   void expire(uint64_t nowMs);

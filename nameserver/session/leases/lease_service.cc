@@ -42,6 +42,10 @@ void LeaseService::noteGranted(InodeId ino, SessionId id) {
   versions_.granted(ino, id);
 }
 
+bool LeaseService::grantIsLogged(InodeId ino, SessionId id) const {
+  return holders_.wouldLog({ino, id});
+}
+
 void LeaseService::noteCreated(InodeId ino, SessionId id) {
   holders_.noteWriter({ino, id});
   versions_.created(ino, id);
@@ -53,6 +57,17 @@ Errno LeaseService::granted(CallOrigin caller, Rpc::GrantedParams::Reader params
                             Rpc::GrantedResults::Builder results) {
   table_.acknowledged(InodeId(params.getIno()), caller.session, params.getSequence());
   return Errno::OK;
+}
+
+void LeaseService::replying(CallOrigin caller, InodeId ino, uint64_t sequence) {
+  auto* session = sessions_.find(caller.session);
+  if (sequence == 0 || session == nullptr || !session->takesEarlyRecalls) return;
+  // By then the reply is in the connection, and a recall follows it.
+  tasks_.add(kj::evalLast([this, caller, ino, sequence]() {
+    auto* same = sessions_.find(caller.session);
+    if (same != nullptr && same->attach == caller.attach)
+      table_.acknowledged(ino, caller.session, sequence);
+  }));
 }
 
 Errno LeaseService::release(CallOrigin caller, Rpc::ReleaseParams::Reader params,

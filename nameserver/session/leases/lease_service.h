@@ -27,6 +27,9 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   void describeVersion(InodeId ino, schema::DataVersion::Builder to) { durable_.toWire(ino, to); }
   // The session holds the lease, and may write from now on: by a grant, or since it has created or reclaimed the file.
   void noteGranted(InodeId ino, SessionId id);
+  bool grantIsLogged(InodeId ino, SessionId id) const;  // its reply would wait for an entry (S9)
+  void replying(CallOrigin caller, InodeId ino,
+                uint64_t sequence);  // with that grant; 0: none (G5)
   void noteCreated(InodeId ino, SessionId id);
   LastUsers& writers() { return writers_; }
   std::optional<Confinement> confinementOf(SessionId id);  // none: unrestricted, or gone

@@ -243,6 +243,11 @@ bool LeaseTable::heldByOther(InodeId ino, SessionId session) {
   return entry != nullptr && blocked(*entry, session, Kind::USE);
 }
 
+bool LeaseTable::isWantedForGrant(InodeId ino) {
+  auto* entry = find(ino);
+  return entry != nullptr && !entry->waiters.empty() && entry->waiters.front()->kind == Kind::GRANT;
+}
+
 SessionId LeaseTable::holder(InodeId ino) {
   auto entry = find(ino);
   return entry == nullptr ? SessionId() : entry->holder;

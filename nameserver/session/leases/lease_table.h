@@ -94,6 +94,8 @@ class LeaseTable {
   // offer: it would keep that in two places, and go on using it after one of them has released it.
   bool heldByOther(InodeId ino, SessionId session);
   // Or about to be.
+  bool isWantedForGrant(InodeId ino);  // a request waits to be given it
+  void noteWatchedChange(InodeId ino, SessionId session) { contention_.changed(ino, session); }
   bool isContended(InodeId ino) const { return contention_.contains(ino); }
   SessionId holder(InodeId ino);
   bool isOnlyOffered(InodeId ino);  // held by offer(), with no grant() since

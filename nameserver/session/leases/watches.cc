@@ -33,12 +33,13 @@ bool Watches::overtaken(SessionId id, uint64_t remembers) {
   return watcher != nullptr && remembers != 0 && remembers <= watcher->remembers;
 }
 
-void Watches::attached(SessionId id, uint64_t remembers) {
+void Watches::attached(SessionId id, uint64_t remembers, bool dropsNames) {
   auto& own = watchers_[id];
   if (own.get() == nullptr) own = kj::refcounted<Watcher>();
   auto& watcher = *own;
   beginAnew(id, watcher);
   watcher.remembers = remembers;
+  watcher.dropsNames = dropsNames;
   watcher.untilMs = env_.clock.bootMs() + kMemoryPeriodMs;
 }
 
@@ -108,7 +109,8 @@ Task<void> Watches::evictOldest(SessionId id) {
   auto oldest = oldestKeys(watcher->inodes, kWatchesEvicted, [](uint64_t use) { return use; });
   watcher->evicting.insert(oldest.begin(), oldest.end());
   KJ_DEFER(watcher->evicting.clear());
-  co_await drop(id, std::vector<InodeId>(oldest.begin(), oldest.end()));
+  Drop what{std::vector<InodeId>(oldest.begin(), oldest.end())};
+  co_await drop(id, kj::mv(what));
 }
 
 bool Watches::watchedBy(SessionId id, InodeId ino) {
@@ -140,14 +142,18 @@ kj::Own<Watches::Change> Watches::begin(std::vector<Touched> what, SessionId by,
   auto change = kj::heap<Change>(*this, kj::mv(what));
   auto own = find(by);
   if (own != nullptr) change->count_ = ++own->count;
-  std::map<SessionId, std::vector<InodeId>> concerned;
+  std::map<SessionId, Drop> concerned;
   for (auto& one : change->what_) {
     auto told = told_.find(one.ino.value);
     if (told == told_.end()) continue;
-    bool unexpected =
-        one.named && std::find(forgot.begin(), forgot.end(), one.ino) == forgot.end();
+    bool unexpected = one.named && std::find(forgot.begin(), forgot.end(), one.ino) == forgot.end();
     for (auto id : told->second) {
-      if (id != by || unexpected) concerned[id].push_back(one.ino);
+      if (id == by && !unexpected) continue;
+      if (!one.name.empty() && find(id)->dropsNames) {
+        concerned[id].entries.push_back(one);
+      } else {
+        concerned[id].inos.push_back(one.ino);
+      }
     }
   }
   if (concerned.empty()) return change;
@@ -170,31 +176,38 @@ uint64_t Watches::accessesApplied(SessionId by) {
   return watcher == nullptr ? 0 : ++watcher->count;
 }
 
-Task<void> Watches::drop(SessionId id, std::vector<InodeId> inos) {
+Task<void> Watches::drop(SessionId id, Drop what) {
   auto watcher = kj::addRef(*find(id));
   auto attach = watcher->attaches;
   auto until = watcher->untilMs;  // a renewal from now on is of use only to who has handled this
   watcher->lastDrop = ++watcher->count;
   bool answers = false;
-  auto sent = send_(id, watcher->count, inos).catch_([](kj::Exception&&) -> kj::Promise<void> {
+  auto unwatched = what.inos;
+  auto sent = send_(id, watcher->count, what).catch_([](kj::Exception&&) -> kj::Promise<Dropped> {
     return kj::NEVER_DONE;
   });
-  auto answered = sent.then([&answers]() { answers = true; });
+  auto answered = sent.then([&](const Dropped& dropped) {
+    answers = true;
+    // Only these are sure not to have been cached anew meanwhile.
+    for (auto& entry : what.entries) {
+      if (std::ranges::count(dropped, entry.ino) != 0) unwatched.push_back(entry.ino);
+    }
+  });
   auto now = env_.clock.bootMs();
   auto over = env_.clock.timer().afterDelay((until > now ? until - now : 0) * kj::MILLISECONDS);
   auto any = answered.exclusiveJoin(kj::mv(over)).exclusiveJoin(watcher->attachedAgain.next());
   co_await kj::mv(any);
   if (watcher->attaches != attach || find(id) == nullptr) co_return;  // or tick() was first
-  for (auto ino : inos) {
+  for (auto ino : unwatched) {
     if (watcher->inodes.erase(ino.value) != 0) remove(id, ino.value);
   }
-  if (!answers && !inos.empty() && !watcher->full) {
+  if (!answers && !what.isOfEverything() && !watcher->full) {
     // It is told once more, of everything, and then nothing before it remembers something again. What else it remembers it may still
     // tell: a renewal from before this drop may have been answered after it.
     watcher->full = true;
     tasks_.add(drop(id, {}));
   }
-  if (inos.empty()) {
+  if (what.isOfEverything()) {
     forgetAll(id, *watcher);
     watcher->full = false;
   }

@@ -28,11 +28,20 @@ namespace dfs {
 
 inline constexpr uint64_t kMemoryPeriodMs =
     kMemoryMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
-inline constexpr uint64_t kKernelMs = 500;  // for which a mount lets its kernel go by names and attributes (V4, V5)
+inline constexpr uint64_t kKernelMs =
+    500;  // for which a mount lets its kernel go by names and attributes (V4, V5)
 
 class Watches final {
  public:
-  using Send = kj::Function<kj::Promise<void>(SessionId, uint64_t, const std::vector<InodeId>&)>;
+  struct Drop {
+    // Neither: of everything.
+    std::vector<InodeId> inos = {};
+    std::vector<Touched> entries = {};  // their directories stay watched
+
+    bool isOfEverything() const { return inos.empty() && entries.empty(); }
+  };
+  using Dropped = std::vector<InodeId>;  // as in the answer
+  using Send = kj::Function<kj::Promise<Dropped>(SessionId, uint64_t, const Drop&)>;
   // Callback.drop. Resolves when it is answered; its failure counts as silence.
 
   class Change {
@@ -60,7 +69,8 @@ class Watches final {
 
   bool overtaken(SessionId id, uint64_t remembers);
   // By a later attach of the same client.
-  void attached(SessionId id, uint64_t remembers);  // as in NameServer.attach
+  void attached(SessionId id, uint64_t remembers,
+                bool dropsNames = false);  // as in NameServer.attach
   void renewed(SessionId id);
   void ended(SessionId id, bool clean);  // clean: it answers nothing any more
   void died(SessionId id);
@@ -83,12 +93,13 @@ class Watches final {
  private:
   struct Watcher final : public kj::Refcounted {
     uint64_t remembers = 0;
+    bool dropsNames = false;
     bool ended = false;
-    bool full = false;        // being told to forget all
+    bool full = false;  // being told to forget all
     uint64_t attaches = 0;
-    uint64_t count = 0;       // changes that have concerned it, its own ones too
-    uint64_t lastDrop = 0;    // the last of them that it had to be told of
-    uint64_t untilMs = 0;     // it answers from memory no longer
+    uint64_t count = 0;     // changes that have concerned it, its own ones too
+    uint64_t lastDrop = 0;  // the last of them that it had to be told of
+    uint64_t untilMs = 0;   // it answers from memory no longer
     std::unordered_map<uint64_t, uint64_t>
         inodes;                             // with Watches::uses_ when it was last told of each
     std::unordered_set<uint64_t> evicting;  // of these; it is being told to forget them
@@ -97,7 +108,7 @@ class Watches final {
 
   Watcher* find(SessionId id);
   bool isChangingFor(SessionId id, InodeId ino) const;
-  Task<void> drop(SessionId id, std::vector<InodeId> inos);
+  Task<void> drop(SessionId id, Drop what);
   Task<void> evictOldest(SessionId id);
   void beginAnew(SessionId id, Watcher& watcher);
   void forgetAll(SessionId id, Watcher& watcher);

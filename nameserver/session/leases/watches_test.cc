@@ -17,26 +17,48 @@ struct Clients {
   std::vector<std::pair<SessionId, std::vector<InodeId>>> told;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> silent;
   bool answers = true;
-  Watches watches{process->env,
-                  [this](SessionId id, uint64_t, const std::vector<InodeId>& what) -> kj::Promise<void> {
-                    told.push_back({id, what});
-                    if (answers) return kj::READY_NOW;
-                    auto pair = kj::newPromiseAndFulfiller<void>();
-                    silent.push_back(kj::mv(pair.fulfiller));
-                    return kj::mv(pair.promise);
-                  }};
+  size_t entries = 0;
+  Watches::Dropped dropped;
+  Watches watches{
+      process->env,
+      [this](SessionId id, uint64_t, const Watches::Drop& what) -> kj::Promise<Watches::Dropped> {
+        told.push_back({id, what.inos});
+        entries += what.entries.size();
+        if (answers) return kj::cp(dropped);
+        auto pair = kj::newPromiseAndFulfiller<void>();
+        silent.push_back(kj::mv(pair.fulfiller));
+        return pair.promise.then([]() { return Watches::Dropped(); });
+      }};
 
   Clients() {
     watches.attached(kFirst, 1);
     watches.attached(kSecond, 1);
   }
-  kj::Own<Watches::Change> change(InodeId ino, SessionId by) { return watches.begin({{ino, "", false}}, by); }
+  kj::Own<Watches::Change> change(InodeId ino, SessionId by) {
+    return watches.begin({{ino, "", false}}, by);
+  }
   uint64_t waitedMs(kj::Own<Watches::Change> made) {
     auto from = world.time.nowNs();
     made->forgotten().wait(world.scope);
     return (world.time.nowNs() - from) / 1'000'000;
   }
 };
+
+TEST(Watches, ADirectoryStaysWatchedWhileOnlyNamesAreDropped) {
+  const InodeId directory(7), other(8);
+  for (bool dropsNames : {false, true}) {
+    Clients c;
+    c.watches.attached(kSecond, 2, dropsNames);
+    ASSERT_TRUE(c.watches.mayKeep(kSecond, directory) && c.watches.mayKeep(kSecond, other));
+    c.waitedMs(c.watches.begin({{directory, "name"}}, kFirst));
+    EXPECT_EQ(c.entries, dropsNames ? 1U : 0U);
+    EXPECT_EQ(c.watches.watchedBy(kSecond, directory), dropsNames);
+    c.dropped = {directory, other};
+    c.waitedMs(c.watches.begin({{directory, "name"}}, kFirst));
+    EXPECT_FALSE(c.watches.watchedBy(kSecond, directory));
+    EXPECT_TRUE(c.watches.watchedBy(kSecond, other));
+  }
+}
 
 TEST(Watches, WhoWasToldForgetsFirstAndWhoChangesItDoesSoItself) {
   Clients c;
@@ -170,7 +192,10 @@ TEST(Watches, ADeadClientMayBeForgottenWhileADropWaitsForIt) {
   ASSERT_TRUE(c.watches.mayKeep(kFirst, kFile));
   c.watches.ended(kFirst, false);
   auto change = c.watches.begin({{kFile, "", false}}, kSecond);
-  auto ticked = c.process->env.clock.timer().afterDelay(500 * kj::MILLISECONDS).then([&c]() { c.watches.tick(); }).eagerlyEvaluate(nullptr);
+  auto ticked = c.process->env.clock.timer()
+                    .afterDelay(500 * kj::MILLISECONDS)
+                    .then([&c]() { c.watches.tick(); })
+                    .eagerlyEvaluate(nullptr);
   c.watches.died(kFirst);
   c.world.wait(change->forgotten());
   EXPECT_EQ(c.told.size(), 1u);

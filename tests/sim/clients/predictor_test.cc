@@ -3,6 +3,7 @@
 #include "fuse-client/meta/predictor.h"
 #include "common/posix/acl.h"
 #include "common/posix/xattr.h"
+#include "nameserver/meta/policy.h"
 #include "nameserver/meta/store.h"
 #include "nameserver/session/leases/confinement.h"
 #include "tests/support/nameserver/test_sessions.h"
@@ -10,18 +11,20 @@
 namespace dfs {
 namespace {
 
-using sessions_test::FakeReplicator;
 using schema::Kind;
+using sessions_test::FakeReplicator;
 
 constexpr uint32_t kBlock = 4096;
 
 std::string attributesText(schema::Attr::Reader a) {
   // All that a program is told.
   auto time = [](schema::Time::Reader t) { return kj::str(t.getSec(), ".", t.getNsec()); };
-  return kj::str("ino ", a.getIno(), " kind ", static_cast<int>(a.getKind()), " mode ", a.getMode(), " owner ", a.getUid(), ":",
-                 a.getGid(), " links ", a.getNlink(), " size ", a.getSize(), " allocated ", a.getAllocated(), " blocks of ",
-                 a.getBlockBytes(), " xattrs ", a.getXattrs(), " a ", time(a.getAtime()), " m ", time(a.getMtime()), " c ",
-                 time(a.getCtime()), " b ", time(a.getBtime()), " mtime set ", a.getMtimeSet())
+  return kj::str("ino ", a.getIno(), " kind ", static_cast<int>(a.getKind()), " mode ", a.getMode(),
+                 " owner ", a.getUid(), ":", a.getGid(), " links ", a.getNlink(), " size ",
+                 a.getSize(), " allocated ", a.getAllocated(), " blocks of ", a.getBlockBytes(),
+                 " xattrs ", a.getXattrs(), " a ", time(a.getAtime()), " m ", time(a.getMtime()),
+                 " c ", time(a.getCtime()), " b ", time(a.getBtime()), " mtime set ",
+                 a.getMtimeSet())
       .cStr();
 }
 
@@ -33,7 +36,8 @@ kj::Array<kj::byte> aclOf(uint32_t mode, bool withMask) {
       {0x01, mode >> 6}, {0x04, mode >> 3}, {0x10, mode >> 1}, {0x20, mode}};
   for (auto [tag, rights] : entries) {
     if (tag == 0x10 && !withMask) continue;
-    bytes.addAll(std::initializer_list<kj::byte>{tag, 0, static_cast<kj::byte>(rights & 7), 0, 255, 255, 255, 255});
+    bytes.addAll(std::initializer_list<kj::byte>{tag, 0, static_cast<kj::byte>(rights & 7), 0, 255,
+                                                 255, 255, 255});
   }
   return bytes.releaseAsArray();
 }
@@ -48,6 +52,7 @@ struct Both {
   KernelCache kernel{process->env.clock};
   MetadataCache cache{process->env.clock, kernel};
   Acl inherited;
+  uint32_t links = 0;
   Predictor predictor{cache, [](InodeId) { return true; },
                       [this](InodeId directory) {
                         inherited = meta::Store(kv).defaultAcl(directory);
@@ -110,7 +115,9 @@ struct Both {
   }
 
   std::string name() { return "n" + std::to_string(random.below(12)); }
-  static Bytes bytes(const std::string& text) { return Bytes(reinterpret_cast<const kj::byte*>(text.data()), text.size()); }
+  static Bytes bytes(const std::string& text) {
+    return Bytes(reinterpret_cast<const kj::byte*>(text.data()), text.size());
+  }
   InodeId directory() { return directories[random.below(kj::min(directories.size(), size_t(3)))]; }
   uint32_t id() { return static_cast<uint32_t>(random.below(4)); }
   void fill(schema::Command::Builder command) {
@@ -123,8 +130,13 @@ struct Both {
     by.setCapabilities(by.getUid() == 0 ? ~uint64_t(0) : 0);
     auto ino = random.chance(50) ? directory() : inodes[random.below(inodes.size())];
     auto what = command.getDo();
-    auto kind = random.below(15);
-    if (kind < 5) {
+    auto kind = random.below(17);
+    if (kind >= 15) {
+      auto r = what.initLink();
+      r.setIno(inodes[random.below(inodes.size())].value);
+      r.setParent(ino.value);
+      r.setName(bytes(name()));
+    } else if (kind < 5) {
       auto r = what.initCreate();
       r.setParent(ino.value);
       r.setName(bytes(name()));
@@ -235,17 +247,32 @@ struct Both {
           ASSERT_EQ(apply(message), Errno::X_DEV);
       }
     }
+    if (what.isLink()) {
+      // The same goes for a link.
+      auto store = queries.store();
+      InodeId to(what.getLink().getParent());
+      if (known != nullptr &&
+          meta::policyOf(store, InodeId(what.getLink().getIno())) != policyOf(to))
+        known = nullptr;
+      links += known != nullptr;
+    }
     auto err = apply(message);
-    auto touched = touchedBy(command.asReader().getDo(), [this](InodeId directory, capnp::Data::Reader name) {
-      return cache.lookup(directory, std::string(reinterpret_cast<const char*>(name.begin()), name.size())).orDefault(InodeId());
+    auto touched = touchedBy(command.asReader().getDo(), [this](InodeId directory,
+                                                                capnp::Data::Reader name) {
+      return cache
+          .lookup(directory, std::string(reinterpret_cast<const char*>(name.begin()), name.size()))
+          .orDefault(InodeId());
     });
     auto about = kj::str(command.asReader());
     KJ_IF_MAYBE(answer, known) {
       ++foreseen;
       ASSERT_EQ(err, Errno::OK) << about.cStr();
       auto told = answer->message->getRoot<schema::Session::ApplyResults>().asReader();
-      ASSERT_EQ(attributesText(told.getAttr()), truth(InodeId(told.getAttr().getIno()))) << about.cStr();
-      if (told.hasParent()) ASSERT_EQ(attributesText(told.getParent()), truth(InodeId(told.getParent().getIno()))) << about.cStr();
+      ASSERT_EQ(attributesText(told.getAttr()), truth(InodeId(told.getAttr().getIno())))
+          << about.cStr();
+      if (told.hasParent())
+        ASSERT_EQ(attributesText(told.getParent()), truth(InodeId(told.getParent().getIno())))
+            << about.cStr();
       if (auto* source = answer->source.get())
         ASSERT_EQ(attributesText(*source), truth(InodeId(source->getIno()))) << about.cStr();
       moves += answer->source.get() != nullptr;
@@ -268,7 +295,7 @@ struct Both {
 };
 
 TEST(Predictor, SaysWhatTheNameServerSays) {
-  uint32_t foreseen = 0, moves = 0, inheritances = 0;
+  uint32_t foreseen = 0, moves = 0, inheritances = 0, links = 0;
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     Both both(seed);
     both.learn(kRootInode);
@@ -277,7 +304,9 @@ TEST(Predictor, SaysWhatTheNameServerSays) {
     foreseen += both.foreseen;
     moves += both.moves;
     inheritances += both.inheritances;
+    links += both.links;
   }
+  EXPECT_GT(links, 20U);
   EXPECT_GT(foreseen, 1000u) << "the test shows little";
   EXPECT_GT(moves, 5u);
   EXPECT_GT(inheritances, 20u);
@@ -285,7 +314,7 @@ TEST(Predictor, SaysWhatTheNameServerSays) {
 
 TEST(Predictor, J5SaysWhatTheNameServerSaysWithinAPolicy) {
   uint32_t moves = 0, crossings = 0;
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
     Both both(seed);
     both.learn(kRootInode);
     for (int i = 0; i < 500 && !testing::Test::HasFailure(); ++i)

@@ -50,6 +50,16 @@ class ShellModel {
         vfs_.rename(source.first, source.second, target.first, target.second, kNoReplace, user_));
     kernel_.inode(moved.ino).expireAttributes();
   }
+  void replace(const std::string& from, const std::string& to) {
+    auto source = placeOf(from), target = placeOf(to);
+    found(source);
+    (void)lookup(target);
+    succeed(vfs_.rename(source.first, source.second, target.first, target.second, 0, user_));
+  }
+  void link(const std::string& from, const std::string& to) {
+    auto [parent, name] = vacantPlace(to);
+    remember(result(vfs_.link(find(from).ino, parent, name, user_)));
+  }
   void remove(const std::string& path) {
     auto [parent, name] = placeOf(path);
     auto attr = found({parent, name});
@@ -95,6 +105,7 @@ class ShellModel {
     succeed(vfs_.flush(file.handle, kLockOwner));
     succeed(vfs_.release(file.handle));
   }
+  void fsync(File file) { succeed(vfs_.fsync(file.ino, false)); }
   Attr fstat(File file) { return result<Attr>(kernel_.inode(file.ino).stat({vfs_, 0})); }
   std::string pread(File file, uint64_t offset, uint32_t bytes) {
     return result<std::string>(kernel_.read(vfs_, file.ino, file.handle, offset, bytes));

@@ -163,7 +163,7 @@ TEST(Security, AWrongRoleIsToldWhereToRunTheCommand) {
   auto names = c.connect("web", c.leaderAddress());
   auto admin = names.names().adminRequest().send().getAdmin();
   EXPECT_EQ(c.failureOf(admin.statusRequest()), "");
-  EXPECT_TRUE(mentions(c.failureOf(admin.dumpRequest()), "Do this on a server"));
+  EXPECT_TRUE(mentions(c.failureOf(admin.dumpRequest()), "Do it on a server"));
   EXPECT_TRUE(isDenial(c.failureOf(names.security().phraseRequest())));
 
   c.pass(100);

@@ -1,0 +1,200 @@
+// What syncs, links and shared directories cost in a secure group, and that the cheaper ways keep their promises.
+
+#include "fuse-client/vfs/quotas.h"
+#include "tests/sim/costs/shell_model.h"
+#include "tests/sim/secure_history.h"
+
+namespace dfs {
+namespace {
+
+constexpr uint64_t kFiles = 100;
+constexpr uint64_t kBackground = 15;  // supplies of ids, renewed records and the like
+
+struct TwoShells : SecureHistory {
+  struct Cost {
+    uint64_t rpcs;     // of both mounts, to the name server
+    uint64_t flushes;  // of one name server
+  };
+
+  TwoShells() : SecureHistory(3) {
+    a.emplace(*this, 0);
+    b.emplace(*this, 1);
+    a->mkdir("d");
+  }
+  Cost total() { return {nameCalls(0) + nameCalls(1), machineOf(servers()[0]).disk.syncCount()}; }
+  Cost ofEach(kj::FunctionParam<void(const std::string&)> command, uint64_t count = kFiles) {
+    // The command gets the number of its repetition.
+    auto before = total();
+    for (uint64_t n = 0; n < count; ++n) command(std::to_string(n));
+    world.pass(60);
+    auto after = total();
+    return {after.rpcs - before.rpcs, after.flushes - before.flushes};
+  }
+  void makeFiles() {
+    ofEach([this](auto& n) { a->echo("text", "d/f" + n); });
+  }
+  void expectFilesAfterCrash() {
+    a.reset();
+    killClient(0);
+    for (uint64_t n = 0; n < kFiles; ++n) EXPECT_EQ(b->cat("d/f" + std::to_string(n)), "text");
+  }
+  void writeSynced(const std::string& path) {
+    auto file = a->create(path);
+    a->pwrite(file, 0, "text");
+    a->fsync(file);
+    a->close(file);
+  }
+
+  std::optional<ShellModel> a, b;
+};
+
+TEST(SharingCosts, M1ANewNameLeavesTheOthersCached) {
+  TwoShells c;
+  c.makeFiles();
+  c.pass(10'000);
+  auto statAll = [&c]() { return c.ofEach([&c](auto& n) { c.b->stat("d/f" + n); }).rpcs; };
+  statAll();
+  for (int round = 0; round < 20; ++round) {
+    auto name = "d/new" + std::to_string(round);
+    EXPECT_FALSE(c.b->exists(name));
+    c.a->touch(name);
+    EXPECT_LE(statAll(), 3U);
+    EXPECT_TRUE(c.b->exists(name));
+    c.a->remove(name);
+    EXPECT_FALSE(c.b->exists(name));
+  }
+}
+
+TEST(SharingCosts, M1ADirectoryThatWasGivenUpIsNotStale) {
+  TwoShells c;
+  c.makeFiles();
+  c.b->listLong("d");
+  c.ofEach([&c](auto& n) { c.a->remove("d/f" + n); });
+  c.ofEach([&c](auto& n) { EXPECT_FALSE(c.b->exists("d/f" + n)) << n; });
+}
+
+TEST(SharingCosts, TwoMountsCreateInOneDirectory) {
+  TwoShells c;
+  auto cost = c.ofEach([&c](auto& n) {
+    c.a->echo("text", "d/a" + n);
+    c.b->echo("text", "d/b" + n);
+  });
+  EXPECT_LE(cost.rpcs, kFiles * 2 * 3);
+}
+
+TEST(SharingCosts, M3ASaveNeedsNoLookups) {
+  TwoShells c;
+  c.a->echo("first", "d/document");
+  c.b->cat("d/document");
+  auto save = [&c](const std::string& n) {
+    c.a->echo("text " + n, "d/new");
+    c.a->replace("d/new", "d/document");
+  };
+  save("warm");
+  EXPECT_LE(c.ofEach(save, 4).rpcs, 4U * 3 + 2);
+  EXPECT_EQ(c.b->cat("d/document"), "text 3");
+  save("last");
+  c.b->replace("d/document", "d/new");
+  EXPECT_FALSE(c.a->exists("d/document"));
+  EXPECT_EQ(c.a->cat("d/new"), "text last");
+  c.a->link("d/new", "d/link");
+  c.a->replace("d/new", "d/link");
+  EXPECT_TRUE(c.a->exists("d/new")) << "a rename between two names of one file does nothing";
+}
+
+TEST(SharingCosts, Y4ANewFileAndItsCommitShareOneLogWrite) {
+  TwoShells c;
+  c.writeSynced("d/first");
+  auto cost = c.ofEach([&c](auto& n) { c.writeSynced("d/f" + n); });
+  EXPECT_LE(cost.rpcs, kFiles + kBackground);
+  EXPECT_LE(cost.flushes, kFiles + kBackground);
+  c.expectFilesAfterCrash();
+}
+
+TEST(SharingCosts, Y4UnpackedFilesAreSyncedTogether) {
+  TwoShells c;
+  c.makeFiles();
+  auto cost = c.ofEach([&c](auto& n) {
+    auto file = c.a->open("d/f" + n, O_WRONLY);
+    c.a->fsync(file);
+    c.a->close(file);
+  });
+  EXPECT_LE(cost.rpcs, kBackground);
+  EXPECT_LE(cost.flushes, kBackground);
+  c.expectFilesAfterCrash();
+}
+
+TEST(SharingCosts, Y9AGroupIsNotAskedToSyncWhatItHasApplied) {
+  TwoShells c;
+  c.writeSynced("d/f");
+  c.pass(2'000);
+  auto file = c.a->open("d/f");
+  EXPECT_EQ(c.ofEach([&](auto&) { c.a->fsync(file); }).rpcs, 0U);
+}
+
+TEST(SharingCosts, M11ACommitCarriesTheAccessTime) {
+  TwoShells c;
+  c.writeSynced("d/f");
+  auto file = c.a->open("d/f", O_RDWR);
+  Time beforeRead;
+  auto cost = c.ofEach([&](auto& n) {
+    beforeRead = c.a->fstat(file).mtime;
+    c.pass(2);
+    EXPECT_TRUE(c.get(c.vfs(0).read(file.handle, 0, 4)).ok());
+    c.pass(2);
+    c.a->pwrite(file, 4 + std::stoul(n), "x");
+    c.a->fsync(file);
+  });
+  EXPECT_LE(cost.rpcs, kFiles + kBackground);
+  auto seen = c.b->stat("d/f");
+  EXPECT_GT(seen.atime, beforeRead);
+  EXPECT_LT(seen.atime, seen.mtime);
+}
+
+TEST(SharingCosts, D1LinksAreQueued) {
+  TwoShells c;
+  c.makeFiles();
+  c.pass(60'000);
+  c.a->mkdir("environment");
+  auto cost = c.ofEach([&c](auto& n) { c.a->link("d/f" + n, "environment/f" + n); });
+  EXPECT_LE(cost.rpcs, 2 * kBackground);
+  c.ofEach([&c](auto& n) { EXPECT_EQ(c.b->stat("environment/f" + n).nlink, 2U); });
+}
+
+TEST(SharingCosts, AGitObjectCostsOneLogWrite) {
+  TwoShells c;
+  c.writeSynced("d/first");
+  auto cost = c.ofEach([&c](auto& n) {
+    c.a->echo("text", "d/temporary" + n);
+    c.a->link("d/temporary" + n, "d/object" + n);
+    c.a->remove("d/temporary" + n);
+  });
+  EXPECT_LE(cost.rpcs, kFiles + kBackground);
+  EXPECT_LE(cost.flushes, kFiles + kBackground);
+}
+
+TEST(SharingCosts, D1ALinkThatTheNameServerRefusesIsNotPredicted) {
+  TwoShells c;
+  c.writeSynced("d/f");
+  c.a->mkdir("limited");
+  auto limited = c.a->stat("limited").ino, file = c.a->stat("d/f").ino;
+  ASSERT_EQ(c.get(c.vfs(0).quotas().set(limited, {1U << 30, 0}, {})), Errno::OK);
+  c.a->mkdir("limited/sub");
+  EXPECT_EQ(c.get(c.vfs(0).link(file, c.a->stat("limited/sub").ino, "link", {})).err(),
+            Errno::X_DEV);
+}
+
+TEST(SharingCosts, ATurnAtASharedFileCostsThreeRpcs) {
+  TwoShells c;
+  c.writeSynced("d/f");
+  auto first = c.a->open("d/f", O_WRONLY), second = c.b->open("d/f", O_WRONLY);
+  auto cost = c.ofEach([&](auto& n) {
+    c.a->pwrite(first, 2 * std::stoul(n), "a");
+    c.b->pwrite(second, 2 * std::stoul(n) + 1, "b");
+  });
+  EXPECT_LE(cost.rpcs, kFiles * 2 * 3 + 2 * kBackground);
+  EXPECT_TRUE(c.a->cat("d/f").ends_with("abab"));
+}
+
+}  // namespace
+}  // namespace dfs
