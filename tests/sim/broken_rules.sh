@@ -35,7 +35,7 @@ V13-only-with-all-holders	nameserver/session/leases/durable_versions.cc	if (epoc
 V13-lost-data-ends-the-epoch	nameserver/meta/cluster_view.cc	if (r.getLosesData())	if (!BROKEN && r.getLosesData())
 R1-ends	fuse-client/file/block_map.cc	if (to > plan.old.end) plan.clearFrom	if (!BROKEN && to > plan.old.end) plan.clearFrom
 B2-overwrites-go-into-the-log	storaged/block/block_updater.cc	update.sums.where(occupiesDisk) : own;	update.sums.where(occupiesDisk) : BROKEN ? UnitSet() : own;
-Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}	{node, BROKEN && !lacks(chain) ? MemberState::SERVING : MemberState::WAITING, 0}
+Y6-whole-before-it-serves	nameserver/cluster/healing.cc	{node, MemberState::WAITING, 0}	{node, BROKEN && !lacksReplicas(chain) ? MemberState::SERVING : MemberState::WAITING, 0}
 H2-forgotten-last	nameserver/cluster/healing.cc	if (without(sound, node).size() < chain.replicas)	if (!BROKEN && without(sound, node).size() < chain.replicas)
 H2-only-strays-go	storaged/chain/strays.cc	chain->stateOf(keeper_.self()) == nullptr	(BROKEN ? keeper_.stateIn(id) != MemberState::SERVING : chain->stateOf(keeper_.self()) == nullptr)
 H4-stores-that-are-apart	nameserver/cluster/chain_rules.cc	if (before != nullptr && apart(	if (!BROKEN && before != nullptr && apart(
