@@ -63,8 +63,11 @@ Task<Errno> JournalReplay::commit(kj::Own<File> file, UnsavedFile& unsaved) {
     err = co_await leased.wait(repeatChange(leased, changes.read(at)));
   }
   if (err != Errno::OK) co_return err;
-  if (unsaved.contents.mtimeDirty() && unsaved.contents.mtime() != shownMtime)
+  if (unsaved.contents.mtimeDirty() && unsaved.contents.mtime() != shownMtime) {
     leased.restoreMtime(unsaved.contents.mtime());
+  } else if (!changes.empty() && !attr.mtimeSet) {
+    leased.updateMtime(false);
+  }
   err = co_await leased.commit();
   if (err == Errno::OK && isSameSession) {
     KJ_LOG(INFO, "suspended writes are committed", last.path.c_str());

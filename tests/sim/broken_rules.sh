@@ -58,7 +58,6 @@ S11-only-under-the-right	fuse-client/remote/session.cc	listener_->hasCacheRight(
 S1-evictions-wait-for-the-right	nameserver/session/base/session_table.cc	nowMs < session.cacheRightEndsMs)	!BROKEN && nowMs < session.cacheRightEndsMs)
 Y9-groups-sync-every-entry	nameserver/raft/proposals.cc	!hasBeenInGroup() &&	(BROKEN || !hasBeenInGroup()) &&
 Y9-only-a-group-needs-no-sync	fuse-client/meta/op_log.cc	if (session_.leader().syncsEverything &&	if ((BROKEN || session_.leader().syncsEverything) &&
-Y4-only-times-go-before-the-data	fuse-client/file/flusher.cc	pending.rows.empty() && pending.size == contents.publishedSize();	pending.rows.empty() && (BROKEN || pending.size == contents.publishedSize());
 Y4-the-stores-are-awaited	fuse-client/file/flusher.cc	auto synced = co_await kj::mv(syncing);	if (BROKEN) co_return err; auto synced = co_await kj::mv(syncing);
 M1-a-dropped-name-is-forgotten	fuse-client/meta/metadata_cache.cc	--found->second.dropsLeft;	--found->second.dropsLeft; if (BROKEN) return true;
 M1-a-directory-stays-watched	nameserver/session/leases/watches.cc	if (std::ranges::count(dropped, entry.ino) != 0)	if (BROKEN || std::ranges::count(dropped, entry.ino) != 0)

@@ -124,6 +124,52 @@ TEST(SharingCosts, Y4UnpackedFilesAreSyncedTogether) {
   c.expectFilesAfterCrash();
 }
 
+TEST(SharingCosts, Y4AnOverwriteIsNotSyncedByItsCommitAlone) {
+  TwoShells c;
+  c.writeSynced("d/f");
+  auto file = c.a->open("d/f", O_RDWR);
+  c.a->pwrite(file, 0, "new!");
+  c.pass(200);
+  for (uint32_t i = 0; i < 3; ++i) c.world.network.cut(c.clientName(0), c.storeName(i));
+  EXPECT_FALSE(c.promptly(1'000, c.vfs(0).fsync(file.ino, false)).has_value());
+}
+
+TEST(SharingCosts, S4AGrantThatIsNotLoggedNeedsAQuorum) {
+  TwoShells c;
+  c.writeSynced("d/f");
+  auto file = c.a->open("d/f", O_RDWR);
+  c.b->cat("d/f");  // the log still names the writer
+  auto leader = c.servers()[c.leader().value()];
+  for (auto& other : c.servers()) {
+    if (other != leader) c.world.network.cut(leader, other);
+  }
+  auto writing =
+      c.vfs(0).write(file.handle, 0, kj::heapArray(kj::StringPtr("x").asBytes()), {}, nullptr);
+  EXPECT_FALSE(c.promptly(800, kj::mv(writing)).has_value());
+}
+
+TEST(SharingCosts, Y4AReplayMovesAnMtimeThatWasSeenWithTheOldBytes) {
+  TwoShells c;
+  c.writeSynced("d/f");
+  auto file = c.a->open("d/f", O_RDWR);
+  c.a->pwrite(file, 0, "old!");
+  c.a->fsync(file);
+  auto synced = c.a->fstat(file);
+  for (uint32_t i = 0; i < 3; ++i) c.world.network.cut(c.clientName(0), c.storeName(i));
+  c.a->pwrite(file, 0, "new!");
+  auto syncing = c.vfs(0).fsync(file.ino, false).eagerlyEvaluate(nullptr);
+  c.pass(200);
+  c.isolate(c.clientName(0));
+  c.pass(30'000);
+  ASSERT_EQ(c.b->cat("d/f"), "old!");
+  auto seen = c.b->stat("d/f");
+  ASSERT_GT(seen.mtime, synced.mtime) << "the commit has waited for the stores";
+  c.unisolate(c.clientName(0));
+  c.pass(20'000);
+  ASSERT_EQ(c.b->cat("d/f"), "new!");
+  EXPECT_GT(c.b->stat("d/f").mtime, seen.mtime);
+}
+
 TEST(SharingCosts, Y9AGroupIsNotAskedToSyncWhatItHasApplied) {
   TwoShells c;
   c.writeSynced("d/f");
