@@ -207,6 +207,22 @@ TEST(SharingCosts, D1LinksAreQueued) {
   c.ofEach([&c](auto& n) { EXPECT_EQ(c.b->stat("environment/f" + n).nlink, 2U); });
 }
 
+TEST(SharingCosts, D5AQueuedLinkIsReplayedUnlessItsFileHasChanged) {
+  for (bool isChanged : {false, true}) {
+    TwoShells c;
+    c.writeSynced("d/f");
+    auto directory = c.a->stat("d").ino;
+    c.isolate(c.clientName(0));
+    c.a->link("d/f", "d/link");
+    c.pass(30'000);
+    if (isChanged) c.b->chmod("d/f", 0600);
+    c.unisolate(c.clientName(0));
+    c.pass(20'000);
+    EXPECT_EQ(c.b->exists("d/link"), !isChanged);
+    EXPECT_EQ(c.get(c.vfs(0).fsync(directory, false)), isChanged ? Errno::IO : Errno::OK);
+  }
+}
+
 TEST(SharingCosts, AGitObjectCostsOneLogWrite) {
   TwoShells c;
   c.writeSynced("d/first");
