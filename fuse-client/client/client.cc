@@ -200,7 +200,7 @@ void Client::timeoutGiven(InodeId ino) {
 uint64_t Client::nameTimeoutMs(InodeId directory, const std::string& name, InodeId ino,
                                bool mayEnd) {
   if (isPast(directory)) return pastTree_.nameTimeoutMs(directory);
-  if (isPast(ino) || snaps_.isName(name) || snaps_.isStored(directory)) return 0;
+  if (isPast(ino) || mayShowHistory(directory, name)) return 0;
   kernel_.inodes().named(ino, directory, name);
   return transfer_.isLeaving() ? 0 : cache_.nameTimeoutMs(directory, name, ino, mayEnd);
 }
@@ -311,12 +311,34 @@ kj::Promise<Errno> Client::rename(InodeId fromParent, std::string fromName, Inod
                                   Precondition precondition) {
   fromParent = snaps_.resolve(fromParent);
   if (isReadOnly() || isPast(fromParent)) return Errno::RO_FS;
-  if (!isPast(toParent))
-    return soft_(renamer_.rename(fromParent, kj::mv(fromName), toParent, kj::mv(toName), flags,
-                                 kj::mv(caller), precondition));
-  return changeSnap<Errno>(toParent, caller, [=, this](InodeId stored) {
-    return rename(fromParent, fromName, stored, toName, flags, caller, precondition);
-  });
+  if (isPast(toParent)) {
+    return changeSnap<Errno>(toParent, caller, [=, this](InodeId stored) {
+      return rename(fromParent, fromName, stored, toName, flags, caller, precondition);
+    });
+  }
+  auto renamed =
+      renamer_.rename(fromParent, fromName, toParent, toName, flags, kj::mv(caller), precondition);
+  if (!mayShowHistory(fromParent, fromName) && !mayShowHistory(toParent, toName))
+    return soft_(kj::mv(renamed));
+  return soft_(finishRenameNearHistory(kj::mv(renamed), {fromParent, kj::mv(fromName)},
+                                       {toParent, kj::mv(toName)}));
+}
+
+bool Client::mayShowHistory(InodeId directory, const std::string& name) const {
+  return snaps_.isName(name) || snaps_.isStored(directory);
+}
+
+Task<Errno> Client::finishRenameNearHistory(kj::Promise<Errno> renamed, EntryName from,
+                                            EntryName to) {
+  // Such names get no timeout, but the kernel moves the old name's along. Both ends: an exchange.
+  auto err = co_await kj::mv(renamed);
+  if (err != Errno::OK) co_return err;
+  for (int i = 0; i < 2; ++i, std::swap(from, to)) {
+    if (!mayShowHistory(to.directory, to.name)) continue;
+    kernel_.names().moved(from.directory, {to.directory, to.name}, nullptr);
+    if (snaps_.isName(to.name)) co_await snaps_.renamedTo(to.directory);
+  }
+  co_return err;
 }
 
 // --- attributes ---

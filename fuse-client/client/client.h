@@ -135,6 +135,9 @@ class Client final : public Vfs {
   Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change,
                      StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY);
   // Makes a `.snap` placeholder a real directory, and calls `change` with that. RO_FS for anything else in history.
+  bool mayShowHistory(InodeId directory,
+                      const std::string& name) const;  // `.snap`, or a name in it
+  Task<Errno> finishRenameNearHistory(kj::Promise<Errno> renamed, EntryName from, EntryName to);
   kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller,
                             Precondition precondition);
   kj::Promise<Outcome<Opened>> openPermitted(InodeId ino, int flags, Caller caller);

@@ -57,6 +57,13 @@ Task<Outcome<Attr>> StoredSnaps::lookup(InodeId parent, bool saved) {
   co_return co_await tree_.snapOf(parent);
 }
 
+Task<void> StoredSnaps::renamedTo(InodeId parent) {
+  auto found = co_await lookups_.lookup(parent, name_, true);
+  if (!found.ok()) co_return;
+  if (found->kind == schema::Kind::DIRECTORY) remember(found->ino, parent);
+  refs_.forget(found->ino, 1);
+}
+
 Task<Outcome<Attr>> StoredSnaps::lookupIn(InodeId stored, std::string name, bool saved) {
   auto parent = parents_.at(stored);
   auto found = co_await lookups_.lookup(stored, name, saved);

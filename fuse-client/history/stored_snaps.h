@@ -43,6 +43,8 @@ class StoredSnaps {
   enum class Cause { NEW_ENTRY, NEW_ATTRIBUTES };
   Task<Errno> store(InodeId placeholder, Caller caller, Cause cause);  // errors of mkdir
   void release(InodeId placeholder);
+  Task<void> renamedTo(InodeId parent);
+  // This mount has moved something to that name. The kernel may use it without a lookup.
 
   bool affectsListing(InodeId directory) const;
   Task<Outcome<std::vector<Listing>>> readdir(InodeId directory, uint64_t cookie,
