@@ -151,7 +151,7 @@ Task<MirrorGaps> GapFiller::install(MirrorGaps gaps) {
     if (!replacement) continue;
     auto link = [&]() {
       return linkInPlace(directory_.tree(), gap.spot, (*replacement)->ino)
-          .then([](Outcome<HeldInode> linked) { return linked.err(); });
+          .then([](const Outcome<HeldInode>& linked) { return linked.err(); });
     };
     auto err = co_await directory_.keepingMtime(gap.spot.directory, link);
     check(gap.path, err);

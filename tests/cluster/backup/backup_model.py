@@ -53,7 +53,7 @@ def settings_in(script: str) -> dict[tuple[str, str], int]:
     found = {}
     for line in re.findall(r'^dfs (?:quota set|keep) .*', script, re.M):
         words = shlex.split(line.replace('quota set', 'quota', 1).replace('--days ', ''))
-        found[words[1], words[2].removeprefix('$dir').lstrip('/') or '.'] = int(words[3])
+        found[words[1], words[2].removeprefix('$dir').lstrip('/') or '.'] = int(words[3].removesuffix('B'))
     return found
 
 

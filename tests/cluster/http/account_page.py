@@ -74,6 +74,8 @@ def moves_on_a_phone(b):
     b.look('listing')
     b.tell('Emulation.setDeviceMetricsOverride', width=360, height=740, deviceScaleFactor=1, mobile=True)
     for name in (RAW, 'taken', LONG):
+        # As a user would: the selection's buttons lie over the bottom of the screen.
+        b.execute_script('arguments[0].scrollIntoView({block: "center"})', b.find(f'tr[data-name="{quote(name, safe="")}"]'))
         b.in_row(name, 'input')
     b.press('[data-do=moveSelected]')
     for name in (ODD, RAW_SHOWN):

@@ -145,7 +145,7 @@ TEST(SharingCosts, S4AGrantThatIsNotLoggedNeedsAQuorum) {
   }
   auto writing =
       c.vfs(0).write(file.handle, 0, kj::heapArray(kj::StringPtr("x").asBytes()), {}, nullptr);
-  EXPECT_FALSE(c.promptly(800, kj::mv(writing)).has_value());
+  EXPECT_FALSE(c.promptly(100, kj::mv(writing)).has_value()) << "before any election";
 }
 
 TEST(SharingCosts, Y4AReplayMovesAnMtimeThatWasSeenWithTheOldBytes) {
