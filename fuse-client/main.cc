@@ -75,6 +75,14 @@ void refuseLiveMount(const std::string& mountpoint) {
              "DFS is mounted there already; `dfs umount` ends that", mountpoint.c_str());
 }
 
+void refuseCacheInDfs(const MountOptions& options) {
+  if (options.cacheDirectory.empty()) return;
+  auto path = mountPath(options.cacheDirectory);
+  KJ_REQUIRE(
+      dfsMountHolding(path) == nullptr && !(path + "/").starts_with(options.mountpoint + "/"),
+      "the cache must be on a local disk, not in a mount of DFS", path.c_str());
+}
+
 EmbeddedCluster join(const EmbeddedOptions& options) {
   // It blocks and there is no loop yet, so a signal simply ends us; what was started then ends by itself.
   letEndSignalsEnd();
@@ -102,6 +110,7 @@ int runMount(Arguments& a, const std::string& program) {
   refuseLiveMount(a.mount.mountpoint);
   cleanDeadMount(a.mount.mountpoint);
   refuseIfNotAllowed(a.mount);
+  refuseCacheInDfs(a.mount);
   if (a.checkOnly) return kExitOk;
   if (geteuid() == 0) a.mount.allowOther = true;
   EmbeddedCluster cluster;
@@ -207,6 +216,9 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
   settings.text(
       a.mount.http, "http", "ADDR",
       "Address for this mount's status pages and metrics, like 127.0.0.1:7490; off if empty");
+  std::string cache, cacheSize;
+  settings.text(cache, "cache", "DIR", "Cache file contents in this directory of a local disk");
+  settings.text(cacheSize, "cache-size", "SIZE", "Limit of that cache; 10G by default");
   settings.text(a.embedded.data, "data", "DIR", "Embedded cluster: data directory");
   settings.number(shape.stores, "stores", "N", "New embedded cluster: number of storage daemons");
   settings.number(shape.replicas, "replicas", "N", "New embedded cluster: replicas of each block");
@@ -238,6 +250,8 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
       "Returns 0 once the mount responds; otherwise prints the reason and cleans up.\n"
       "Exit codes: 0 mounted, 2 usage, 32 not mounted (as for mount(8)).");
   auto ended = settings.parse(argc, argv);
+  if (!cache.empty()) a.options.insert(a.options.begin(), "cache=" + cache);
+  if (!cacheSize.empty()) a.options.insert(a.options.begin(), "cache_size=" + cacheSize);
   onlyChecks = settings.onlyChecks();
   a.embedded.replicasGiven = settings.given("replicas");
   return ended;

@@ -50,6 +50,8 @@ struct MountState {
     logFile @19 :Text;
     embeddedData @20 :Text;
     embeddedLockFd @21 :Int32 = -1;
+    cacheDirectory @22 :Text;
+    cacheBytes @23 :UInt64;
   }
 }
 

@@ -32,7 +32,8 @@ interface NameServer {
              version :UInt32, heard :T.Moment, remembers :UInt64, cluster :T.Uuid, names :Names,
              ownsDirectories :Bool, followsLeader :Bool, isCommand :Bool, reservesQuota :Bool,
              chargesHoles :Bool, programVersion :Text, recoveries :UInt32, predictsRestrictions :Bool,
-             obeysLimits :Bool, knowsPolicies :Bool, dropsNames :Bool, takesEarlyRecalls :Bool)
+             obeysLimits :Bool, knowsPolicies :Bool, dropsNames :Bool, takesEarlyRecalls :Bool,
+             takesAccessTimes :Bool, cachedMax :UInt32)
       -> (err :T.Errno, attach :UInt64, session :Session, leaseMs :UInt32, claimsWanted :Bool,
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
@@ -63,7 +64,8 @@ interface NameServer {
   # restrictions: of the caller's machine, empty if it has none; absent: the caller has no key.
   # obeysLimits: it keeps within `shares`, which are as in Session.renew.
   # knowsPolicies: it predicts no rename between different storage policies. Otherwise it gets no lease on a directory under one (J4).
-  # dropsNames: it knows the `entries` of Callback.drop.
+  # dropsNames: it knows the `entries` of Callback.drop. takesAccessTimes: it knows Callback.accessed.
+  # cachedMax: how many inodes its cache holds; the name server may track more for a large one (M8).
   # takesEarlyRecalls, sendsEarlyRecalls: with both, the reply that carries a grant acknowledges it (G5).
   # ordersLinks: applyInOrder() takes links, at every later leader too, and a file's offered lease comes with its quota and policy.
   # publishesMany: there is publishMany(), and applyInOrder() takes `publishes`. commitsAccess: Publish.accessed is applied.
@@ -572,6 +574,9 @@ interface Callback {
   # Older clients do not know this call.
   report @6 (ino :UInt64, sequence :UInt64) -> (report :WriterReport);
   # Of a file that is held under that grant (G15). Absent: recall it instead. Older clients do not know this call.
+  accessed @8 (count :UInt64, times :List(AccessTime)) -> ();
+  # Another client's reads have been committed, and nothing else of these inodes has changed (M11). Nobody waits for it. count: as in Keep.
+  struct AccessTime { ino @0 :UInt64; atime @1 :T.Time; ctime @2 :T.Time; }
   struct WriterReport {
     size @0 :UInt64;
     allocated @1 :UInt64;

@@ -112,6 +112,16 @@ interface StorageDaemon {
   update @5 (writes :List(Write)) -> (written :List(Written));
   # As writeSmall, with all fields of Update; AGAIN: repeat it by this call. NOT_SUP: nothing was done, because the base is missing, too
   # short or unreadable, or the update meets lost data (B5); plain writes handle these cases. Older daemons do not know this call.
+
+  checksums @6 (at :At, ranges :List(Range)) -> (results :List(Checksums));
+  # Of what read() would return, by the same rights, to validate a client's disk cache (M15). Up to kChecksumRangesMax ranges, of
+  # kBlockBytes together; each begins at a unit. AGAIN, `results` and At.epoch as in readSmall. Older daemons do not know this call.
+  struct Range { block @0 :UInt64; offset @1 :UInt32; bytes @2 :UInt32; epoch @3 :UInt64; }
+  struct Checksums {
+    err @0 :T.Errno;         # NO_BLOCK also if the block ends before the range
+    sums @1 :List(UInt64);   # xxh3-64 of consecutive parts, the last one padded with zeros
+    units @2 :Data;          # the length of each part; absent: one unit each
+  }
 }
 
 struct SharedUnits {

@@ -8,7 +8,7 @@ import re
 import subprocess
 import sys
 
-CLIENT_LAYERS = ['fuse-client/' + layer for layer in 'vfs remote kernel meta file attr write ops history client'.split()]
+CLIENT_LAYERS = ['fuse-client/' + layer for layer in 'vfs remote kernel disk_cache meta file attr write ops history client'.split()]
 CLIENT_LIBRARY = ['fuse-client/paths', 'fuse-client/vfs']  # how programs without a mount read and write files
 
 SESSION_LAYERS = ['nameserver/session/' + layer for layer in 'base leases locks quotas snapshots space calls commands'.split()]

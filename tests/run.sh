@@ -16,7 +16,7 @@
 #   tests/run.sh watched [N]     those that it lists while another mount looks at everything
 #   tests/run.sh container [N]   those that it lists with mounts that are served from another PID namespace
 #   tests/run.sh simulator       the simulator under ASan+UBSan, and with 1000 seeds of each kind
-#   tests/run.sh threads         the worker pool and the network threads under ThreadSanitizer
+#   tests/run.sh threads         the worker pool, the network threads and a mount's threads under ThreadSanitizer
 #   tests/run.sh long [N]        what takes too long for each run: tests/cluster/long
 #   tests/run.sh fuzz [S]        the parsers of outside input under libFuzzer, all at once for S seconds (600)
 #
@@ -112,10 +112,12 @@ run_simulator() {
 }
 
 run_threads() {
-  built tsan dfs_common_test || return
+  built tsan dfs_common_test dfs_fuse_tests_test || return
   # Without address randomisation: newer kernels use more of it than clang 14's runtime allows.
   part='unit tests' check "tsan dfs_common_test" timeout 600 setarch -R build/tsan/common/dfs_common_test --gtest_brief=1 --gtest_repeat=10 \
     '--gtest_filter=*BulkTransfers.*:WorkerPool*'
+  part='unit tests' check "tsan dfs_fuse_tests_test" timeout 600 setarch -R "$(program_path tsan dfs_fuse_tests_test)" --gtest_brief=1 \
+    --gtest_repeat=10 '--gtest_filter=MountThreads.*'
 }
 
 build_programs() { built release "${cluster_parts[@]}"; }

@@ -4,6 +4,9 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include <algorithm>
+#include <vector>
+
 namespace dfs {
 
 #if defined(__x86_64__)
@@ -25,6 +28,22 @@ uint64_t checksum(Bytes data, uint64_t seed) {
   }
 #endif
   return XXH3_64bits_withSeed(data.begin(), data.size(), seed);
+}
+
+uint64_t paddedChecksum(Bytes data, size_t bytes) {
+  if (data.size() >= bytes) return checksum(data);
+  std::vector<kj::byte> padded(bytes);
+  std::ranges::copy(data, padded.begin());
+  return checksum({padded.data(), padded.size()});
+}
+
+kj::Array<uint64_t> paddedUnitSums(Bytes data) {
+  auto sums = kj::heapArray<uint64_t>(unitsTouched(0, data.size()));
+  for (size_t i = 0; i < sums.size(); ++i) {
+    auto end = std::min<size_t>((i + 1) * kUnitBytes, data.size());
+    sums[i] = paddedChecksum(data.slice(i * kUnitBytes, end), kUnitBytes);
+  }
+  return sums;
 }
 
 uint32_t unitsTouched(uint32_t offset, size_t bytes) {

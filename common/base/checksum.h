@@ -7,12 +7,14 @@
 namespace dfs {
 
 uint64_t checksum(Bytes data, uint64_t seed = 0);
+uint64_t paddedChecksum(Bytes data, size_t bytes);  // with zeros up to that length
 
 // A write touches the units [offset / kUnitBytes, (offset + size - 1) / kUnitBytes]; each sum is of
 // the touched part of its unit alone.
 uint32_t unitsTouched(uint32_t offset, size_t bytes);
 kj::Array<uint64_t> unitSums(uint32_t offset, Bytes data);
 // REQUIRES: data.size() > 0.
+kj::Array<uint64_t> paddedUnitSums(Bytes data);  // as stored: the last unit is filled with zeros
 
 template <typename List> bool sumsMatch(uint32_t offset, Bytes data, List sums) {
   auto expected = unitSums(offset, data);

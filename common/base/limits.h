@@ -68,6 +68,8 @@ inline constexpr uint32_t kClaimsPerCallMax = 4096;
 inline constexpr uint32_t kCallsPerSessionMax = 2048;
 inline constexpr size_t kWatchesMax =
     100'000;  // inodes of which one client remembers what it was told
+inline constexpr size_t kLargeCacheWatchesMax = 1'000'000;  // the same with a large `mem=`
+inline constexpr uint32_t kChecksumRangesMax = 256;         // in one call
 
 // File locks.
 inline constexpr uint32_t kLocksPerSessionMax = 65536;  // ranges
@@ -88,6 +90,7 @@ inline constexpr uint64_t kCopyBytesMax = 16u << 20;
 // copied by the mount itself in one call of copy_file_range
 inline constexpr uint64_t kCloneBytesMin = 256u << 10;  // less is copied rather than shared
 inline constexpr uint64_t kMountMemory = 256 << 20;  // bytes, of a mount that was told nothing else
+inline constexpr uint64_t kDiskCacheBytes = uint64_t{10} << 30;  // likewise
 inline constexpr uint32_t kBackgroundMax = 64;       // READs and WRITEs sent ahead, or of O_DIRECT
 inline constexpr uint32_t kDropThreadsMax = 64;  // files whose pages the kernel cannot forget yet
 inline constexpr uint32_t kAccessesPerCommandMax = 256;

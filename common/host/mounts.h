@@ -3,6 +3,7 @@
 //
 // Thread: any. Nothing here asks the file system that is mounted: it may be dead, or wait for the caller.
 
+#include <fcntl.h>
 #include <kj/common.h>
 
 #include <cstdint>
@@ -65,5 +66,8 @@ inline constexpr const char* kLockHoldersName = "system.dfs.lock-holders";  // t
 // names in `system` the kernel looks at no mode first, which would be a question to the name server.
 inline constexpr const char* kStatisticsOldName = "user.dfs.stats";
 // The same for an older `dfs`, and of an older mount.
+
+inline constexpr int kWarmFlags = O_RDONLY | O_DIRECT | O_SYNC;
+// Reads of a file that is opened so are meant to fill the mount's disk cache (M15).
 
 }  // namespace dfs

@@ -78,8 +78,8 @@ class MethodTable {
     add<schema::Fragments>(servers, {"read", "manifest", "list", "upload", "seal", "remove",
                                      "syncChain", "suspect", "summary", "confirm"});
     add<schema::Fragments::Upload>(servers, {"append", "finish"});
-    add<schema::StorageDaemon>(members,
-                               {"read", "write", "sync", "readSmall", "writeSmall", "update"});
+    add<schema::StorageDaemon>(
+        members, {"read", "write", "sync", "readSmall", "writeSmall", "update", "checksums"});
     add<schema::BlockReplica>(
         servers, {"apply", "install", "inventory", "remove", "fetch", "synced", "reserve",
                   "applySmall", "applyUpdates", "summary"});
@@ -90,7 +90,7 @@ class MethodTable {
 
     // Dialers offer these to the name server that they have authenticated.
     add<schema::Callback>(servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover",
-                                    "recallLocks", "breakLocks", "report"});
+                                    "recallLocks", "breakLocks", "report", "accessed"});
     add<schema::NodeControl>(servers, {"remove", "inventory", "backups", "keepBackup", "intact",
                                        "extents", "trim", "sharers", "convert"});
   }

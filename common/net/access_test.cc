@@ -48,7 +48,7 @@ constexpr RoleRow kRoleRows[] = {
      "versions deleted purge keeping lastUse"},
     {Access::RESTRICTED, "StoreDoor", "storage admin"},
     {Access::RESTRICTED, "StoreAdmin", "status"},
-    {Access::RESTRICTED, "StorageDaemon", "read write sync readSmall writeSmall update"},
+    {Access::RESTRICTED, "StorageDaemon", "read write sync readSmall writeSmall update checksums"},
     {Access::CLIENT, "NameDoor", "admin"},
     {Access::CLIENT, "Admin", "status view stripes resolve rows paths locks load"},
     {Access::CLIENT, "Session", "delegateLocks returnLocks publishMany"},
@@ -74,7 +74,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "BlockReplica",
      "apply install inventory remove fetch synced reserve applySmall applyUpdates summary"},
     {Access::SERVER, "Callback",
-     "recall stillUsed viewChanged drop prepareHandover recallLocks breakLocks report"},
+     "recall stillUsed viewChanged drop prepareHandover recallLocks breakLocks report accessed"},
     {Access::SERVER, "NodeControl",
      "remove inventory backups keepBackup intact extents trim sharers convert"},
 };

@@ -24,9 +24,21 @@ void fields(auto& io, Is<ClientStorage> auto& s) {
   io("bytesWritten", s.bytesWritten);
 }
 
+void fields(auto& io, Is<ClientCache> auto& s) {
+  io("bytes", s.bytes);
+  io("bytesMax", s.bytesMax);
+  io("hitBytes", s.hitBytes);
+  io("missBytes", s.missBytes);
+  io("queuedBytes", s.queuedBytes);
+  io("skippedBytes", s.skippedBytes);
+  io("evictedBytes", s.evictedBytes);
+  io("trouble", s.trouble);
+}
+
 void fields(auto& io, Is<Client> auto& s) {
   io("name", s.metadata);
   io("stores", s.stores);
+  io.optional("cache", s.cache);
   io("waitsFor", s.waitsFor);
   io.when(s.waitsForChain != 0, "waitsForChain", s.waitsForChain);
   io("files", s.files);

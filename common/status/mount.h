@@ -26,10 +26,21 @@ struct ClientStorage {
   uint64_t calls = 0, bytesRead = 0, bytesWritten = 0;
 };
 
+struct ClientCache {
+  // On the client's disk.
+  uint64_t bytes = 0, bytesMax = 0;
+  uint64_t hitBytes = 0, missBytes = 0;
+  uint64_t queuedBytes = 0;   // of the misses: not written yet
+  uint64_t skippedBytes = 0;  // likewise: not cached, because it was full or its disk fell behind
+  uint64_t evictedBytes = 0;
+  std::string trouble;
+};
+
 struct Client {
   // The client library's part: Vfs::describe().
   ClientMetadata metadata;
   ClientStorage stores;
+  std::optional<ClientCache> cache;
   std::string waitsFor;  // "chain 12"
   uint32_t waitsForChain = 0;
   uint64_t files = 0, dirtyFiles = 0, handles = 0;

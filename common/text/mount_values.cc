@@ -9,6 +9,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kMountMemoryMin = 16 << 20;
+constexpr uint64_t kDiskCacheBytesMin = 4 << 20;
 
 uint64_t decimalOrZero(const std::string& text, size_t digitsMax) {
   bool isNumber = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
@@ -36,6 +37,12 @@ std::string whyWrongMountValue(const std::string& option, const std::string& val
     return "timeo is a number of seconds, one or more, like timeo=30s," + instead;
   if (option == "mem" && mountBytesOf(value) < kMountMemoryMin)
     return "mem is how much memory the mount may take, 16M or more, like mem=256M," + instead;
+  if (option == "cache" && !value.starts_with('/') && value != "none")
+    return "cache is the absolute path of a local directory, like cache=/var/cache/dfs, or none;" +
+           instead;
+  if (option == "cache_size" && mountBytesOf(value) < kDiskCacheBytesMin)
+    return "cache_size is how much the disk cache may take, 4M or more, like cache_size=100G," +
+           instead;
   if (option == "recover" && mountCountOf(value) == 0)
     return "recover is a number of crashes per minute, from 1 to 9999, like recover=3," + instead;
   if (option == "snapdir" && (value == "." || value == ".." || value.size() > kNameBytesMax ||

@@ -14,6 +14,6 @@ uint64_t mountBytesOf(const std::string& text);    // as parseSize()
 uint32_t mountCountOf(const std::string& text);
 
 std::string whyWrongMountValue(const std::string& option, const std::string& value);
-// A sentence, or nothing. It knows mem, timeo, recover and snapdir.
+// A sentence, or nothing. It knows mem, cache, cache_size, timeo, recover and snapdir.
 
 }  // namespace dfs

@@ -18,6 +18,16 @@ bool isPast(FileHandle handle) {
   return PastTree::has(InodeId(handle));
 }
 
+uint64_t cachedMax(const VfsOptions& options) {
+  return options.memoryBytes / 2 / kBytesPerName;
+}
+
+std::unique_ptr<DiskCache> newDiskCache(Env& env, Session& session, const VfsOptions& options) {
+  if (options.cacheDisk == nullptr) return {};
+  return std::make_unique<DiskCache>(env, session, *options.cacheDisk, options.cacheBytes,
+                                     options.memoryBytes);
+}
+
 }  // namespace
 
 kj::Own<Vfs> newVfs(Env& env, VfsOptions options) {
@@ -32,11 +42,14 @@ Client::Client(Env& env, VfsOptions options)
       session_(env,
                {options_.nameservers, options_.host, options_.what, options_.names,
                 options_.sessionAt, options_.groupMemory, options_.isCommand, options_.zone,
-                options_.programVersion, options_.singleSession},
+                options_.programVersion, options_.singleSession, cachedMax(options_)},
                tasks_),
       soft_(env.clock, options_.softTimeoutMs, session_.lockout()),
-      storage_(env, session_),
+      storage_(env, session_, options_.workers),
       kernel_(env.clock),
+      diskCache_(newDiskCache(env, session_, options_)),
+      cachedReader_(diskCache_ ? std::make_unique<CachedReader>(storage_.reader(), *diskCache_)
+                               : nullptr),
       cache_(env.clock, kernel_, leaseRegistry_),
       credits_(session_, tasks_),
       accesses_(session_.clock(), options_.readOnly ? AccessTimes::NEVER : options_.accessTimes,
@@ -62,7 +75,7 @@ Client::Client(Env& env, VfsOptions options)
       recalls_(env, session_, storage_, kernel_, oplog_, directoryLeases_, metadata_, accesses_,
                blockIds_, files_, flusher_, leases_, tasks_),
       bulkRelease_(env.clock, directoryLeases_, files_, flusher_, recalls_, tasks_),
-      reader_(env, session_, storage_.reader(), cache_, metadata_, files_.recentWrites(), tasks_,
+      reader_(env, session_, blockSource(), cache_, metadata_, files_.recentWrites(), tasks_,
               options_.readOnly ? nullptr : &leases_, options_.readAheadPieceBytes),
       seeker_(session_, storage_.reader(), metadata_, flusher_),
       attributes_(session_, kernel_, cache_, directoryLeases_, metadata_, accesses_, files_,
@@ -142,16 +155,21 @@ Client::Client(Env& env, VfsOptions options)
                  tasks_}),
       lifecycle_({env.clock, options_, session_, kernel_, cache_, accesses_, oplog_, files_,
                   syncer_, attributes_, refs_, pastTree_, router_, housekeeper_, events_, transfer_,
-                  recovery_, tasks_}) {
+                  recovery_, tasks_, diskCache_.get()}) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);
   mutations_.setListener(recalls_);
   recalls_.setListener(recovery_);
-  cache_.limit(options_.memoryBytes / 2 / kBytesPerName);
+  cache_.limit(cachedMax(options_));
 }
 
 Client::~Client() noexcept(false) {
   files_.beginClosing();
+}
+
+BlockSource& Client::blockSource() {
+  if (cachedReader_) return *cachedReader_;
+  return storage_.reader();
 }
 
 void Client::setKernel(KernelCaches& kernel) {
@@ -167,7 +185,8 @@ void Client::setCallers(Callers& callers) {
 // --- the mount ---
 
 std::string Client::describe() {
-  return statisticsJson(session_, storage_, cache_, listAhead_, oplog_, writeBehind_, files_);
+  return statisticsJson(session_, storage_, cache_, listAhead_, oplog_, writeBehind_, files_,
+                        diskCache_.get());
 }
 
 kj::Promise<Outcome<FsStat>> Client::statfs(InodeId ino) {
@@ -483,6 +502,11 @@ kj::Promise<Errno> Client::fsync(InodeId ino, bool dataOnly, FileHandle handle) 
 
 kj::Promise<Outcome<kj::Array<kj::byte>>> Client::read(FileHandle handle, uint64_t offset,
                                                        uint32_t bytes, ReadHow how) {
+  if (std::exchange(how.warms, false) && diskCache_) {
+    kj::Promise<void> hasRoom = diskCache_->warm();
+    return hasRoom.then(
+        [this, handle, offset, bytes, how]() { return read(handle, offset, bytes, how); });
+  }
   if (isPast(handle)) return soft_(history_.read(InodeId(handle), offset, bytes, how));
   return soft_(reads_.read(handle, offset, bytes, how));
 }

@@ -11,6 +11,7 @@
 #include "fuse-client/client/housekeeper.h"
 #include "fuse-client/client/open_rights.h"
 #include "fuse-client/client/session_events.h"
+#include "fuse-client/disk_cache/cached_reader.h"
 #include "fuse-client/history/history_view.h"
 #include "fuse-client/history/integrity_client.h"
 #include "fuse-client/history/offsite_client.h"
@@ -23,6 +24,8 @@
 #include "fuse-client/ops/quota_client.h"
 #include "fuse-client/ops/read_calls.h"
 #include "fuse-client/ops/renamer.h"
+
+#include <memory>
 
 namespace dfs {
 
@@ -135,6 +138,7 @@ class Client final : public Vfs {
   Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change,
                      StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY);
   // Makes a `.snap` placeholder a real directory, and calls `change` with that. RO_FS for anything else in history.
+  BlockSource& blockSource();
   bool mayShowHistory(InodeId directory,
                       const std::string& name) const;  // `.snap`, or a name in it
   Task<Errno> finishRenameNearHistory(kj::Promise<Errno> renamed, EntryName from, EntryName to);
@@ -149,6 +153,9 @@ class Client final : public Vfs {
   const SoftTimeout soft_;
   StorageClient storage_;
   KernelCache kernel_;
+  // disk_cache/
+  std::unique_ptr<DiskCache> diskCache_;  // both null without one
+  std::unique_ptr<CachedReader> cachedReader_;
   // meta/
   LeaseRegistry leaseRegistry_;
   MetadataCache cache_;

@@ -12,6 +12,7 @@ constexpr uint64_t kAccessesLastMs = 1'000;
 
 kj::Promise<void> ClientLifecycle::start() {
   parts_.session.start(parts_.events);
+  if (parts_.diskCache != nullptr) parts_.diskCache->start();
   if (!parts_.transfer.wasRestored()) return startFresh();
   parts_.transfer.resume();
   parts_.tasks.add(parts_.housekeeper.run());
@@ -101,6 +102,7 @@ Task<void> ClientLifecycle::stop() {
   if (parts_.session.lockout().isActive() && parts_.options.localCopies != nullptr)
     co_await parts_.recovery.keepAllLocally();
   co_await unlessLockedOut(endSession());
+  if (parts_.diskCache != nullptr) co_await parts_.diskCache->flush();
   KJ_IF_MAYBE(e, failure) kj::throwFatalException(kj::mv(*e));
 }
 

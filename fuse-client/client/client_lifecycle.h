@@ -7,6 +7,7 @@
 #include "fuse-client/client/client_transfer.h"
 #include "fuse-client/client/housekeeper.h"
 #include "fuse-client/client/session_events.h"
+#include "fuse-client/disk_cache/disk_cache.h"
 #include "fuse-client/file/file_syncer.h"
 #include "fuse-client/history/inode_router.h"
 
@@ -33,6 +34,7 @@ class ClientLifecycle {
     ClientTransfer& transfer;
     Recovery& recovery;
     kj::TaskSet& tasks;
+    DiskCache* diskCache;  // null: there is none
   };
   explicit ClientLifecycle(const Parts& parts) : parts_(parts) {}
   KJ_DISALLOW_COPY(ClientLifecycle);

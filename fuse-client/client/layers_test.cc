@@ -32,6 +32,7 @@ struct SessionAlone : SessionListener, kj::TaskSet::ErrorHandler {
   }
   void addInheritedCommands(schema::Session::TakeOverParams::Builder) override {}
   void inheritedCommandsApplied(schema::Session::TakeOverResults::Reader) override {}
+  void accessed(schema::Callback::AccessedParams::Reader) override {}
   void recallLocks(InodeId) override {}
   void breakLocks(const FileLock&) override {}
   kj::Promise<void> prepareHandover() override { return note("handover"); }

@@ -43,6 +43,7 @@ class SessionEvents final : public SessionListener {
   std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos) override;
   kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what,
                                schema::Callback::DropResults::Builder results) override;
+  void accessed(schema::Callback::AccessedParams::Reader what) override { cache_.accessed(what); }
   kj::Promise<void> report(InodeId ino, uint64_t sequence,
                            schema::Callback::ReportResults::Builder results) override {
     return recalls_.report(ino, sequence, results);

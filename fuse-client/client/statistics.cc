@@ -6,7 +6,8 @@ namespace dfs {
 
 std::string statisticsJson(Session& session, const StorageClient& storage,
                            const MetadataCache& cache, const ListAhead& listAhead,
-                           const OpLog& oplog, const WriteBehind& writeBehind, FileTable& files) {
+                           const OpLog& oplog, const WriteBehind& writeBehind, FileTable& files,
+                           DiskCache* diskCache) {
   status::Client client;
   for (auto file : files.all()) {
     if (file->dirty() || file->recovering() || !file->io().idle()) ++client.dirtyFiles;
@@ -28,6 +29,7 @@ std::string statisticsJson(Session& session, const StorageClient& storage,
   stores.calls = storage.counts().calls;
   stores.bytesRead = storage.counts().bytesRead;
   stores.bytesWritten = storage.counts().bytesWritten;
+  if (diskCache != nullptr) client.cache = diskCache->statistics();
   client.waitsFor = storage.waitsFor();
   client.waitsForChain = storage.awaitedChain().value;
   client.files = files.size();

@@ -3,6 +3,7 @@
 //
 // Thread: the loop's.
 
+#include "fuse-client/disk_cache/disk_cache.h"
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/meta/list_ahead.h"
 #include "fuse-client/meta/write_behind.h"
@@ -12,6 +13,7 @@ namespace dfs {
 
 std::string statisticsJson(Session& session, const StorageClient& storage,
                            const MetadataCache& cache, const ListAhead& listAhead,
-                           const OpLog& oplog, const WriteBehind& writeBehind, FileTable& files);
+                           const OpLog& oplog, const WriteBehind& writeBehind, FileTable& files,
+                           DiskCache* diskCache);
 
 }  // namespace dfs

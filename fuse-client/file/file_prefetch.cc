@@ -6,7 +6,7 @@
 namespace dfs {
 namespace {
 
-constexpr size_t kFilesPerFetchMax = 256;
+constexpr size_t kFilesPerFetchMax = kChecksumRangesMax;
 constexpr uint64_t kBytesPerReadFile =
     256;  // of bytesMax, for each file that is remembered as read
 constexpr uint64_t kUnusedPieceMs = 30'000;
@@ -14,7 +14,7 @@ constexpr size_t kEntriesWorthConnecting = 8;
 
 }  // namespace
 
-FilePrefetch::FilePrefetch(Clock& clock, MetadataCache& cache, StoreReader& stores,
+FilePrefetch::FilePrefetch(Clock& clock, MetadataCache& cache, BlockSource& stores,
                            ReadAhead& readAhead, uint64_t bytesMax)
     : clock_(clock),
       cache_(cache),
@@ -137,10 +137,10 @@ kj::Own<FilePrefetch::Piece> FilePrefetch::addPiece(InodeId ino, const SmallFile
 }
 
 Task<void> FilePrefetch::fetch(std::vector<kj::Own<Piece>> pieces) {
-  std::vector<StoreReader::SmallBlock> blocks;
+  std::vector<BlockRange> blocks;
   uint64_t view = 0;
   for (auto& piece : pieces) {
-    blocks.push_back({piece->file.block, piece->file.bytes});
+    blocks.push_back({piece->file.block, 0, piece->file.bytes});
     view = kj::max(view, piece->file.view);
   }
   kj::Promise<kj::Array<kj::Array<kj::byte>>> reading = stores_.readSmall(kj::mv(blocks), view);

@@ -14,7 +14,7 @@
 #include "fuse-client/file/prefetch_candidates.h"
 #include "fuse-client/file/read_ahead.h"
 #include "fuse-client/meta/metadata_cache.h"
-#include "fuse-client/remote/store_reader.h"
+#include "fuse-client/remote/block_source.h"
 
 #include <list>
 #include <unordered_map>
@@ -24,7 +24,7 @@ namespace dfs {
 
 class FilePrefetch final {
  public:
-  FilePrefetch(Clock& clock, MetadataCache& cache, StoreReader& stores, ReadAhead& readAhead,
+  FilePrefetch(Clock& clock, MetadataCache& cache, BlockSource& stores, ReadAhead& readAhead,
                uint64_t bytesMax);
   KJ_DISALLOW_COPY(FilePrefetch);
 
@@ -57,7 +57,7 @@ class FilePrefetch final {
 
   Clock& clock_;
   MetadataCache& cache_;
-  StoreReader& stores_;
+  BlockSource& stores_;
   ReadAhead& readAhead_;
   const uint64_t bytesMax_;
 

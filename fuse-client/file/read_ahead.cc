@@ -13,7 +13,7 @@ constexpr uint32_t kSmallestPieceShare = 8;
 
 }  // namespace
 
-ReadAhead::ReadAhead(Clock& clock, StoreReader& storage, RecentWrites& recentWrites,
+ReadAhead::ReadAhead(Clock& clock, BlockSource& storage, RecentWrites& recentWrites,
                      uint32_t pieceBytes)
     : clock_(clock),
       storage_(storage),

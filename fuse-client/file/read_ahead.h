@@ -18,7 +18,7 @@ namespace dfs {
 
 class ReadAhead {
  public:
-  ReadAhead(Clock& clock, StoreReader& storage, RecentWrites& recentWrites, uint32_t pieceBytes);
+  ReadAhead(Clock& clock, BlockSource& storage, RecentWrites& recentWrites, uint32_t pieceBytes);
   // pieceBytes: of one RPC, at most kReadBytesMax. All thresholds are proportional to it.
   KJ_DISALLOW_COPY(ReadAhead);
 
@@ -81,7 +81,7 @@ class ReadAhead {
   void dropStreams(Streams& streams);
 
   Clock& clock_;
-  StoreReader& storage_;
+  BlockSource& storage_;
   RecentWrites& recentWrites_;
   const uint32_t pieceBytes_;
   uint64_t bytes_ = 0;          // of pieces, and reserved

@@ -45,7 +45,7 @@ Task<ReadResult> ReadParts::concatenate(std::vector<Part> parts) {
   co_return kj::mv(all);
 }
 
-kj::Promise<ReadResult> readSlices(StoreReader& storage, const std::vector<ReadSlice>& slices,
+kj::Promise<ReadResult> readSlices(BlockSource& storage, const std::vector<ReadSlice>& slices,
                                    uint64_t viewMin) {
   ReadParts parts;
   for (auto& slice : slices) {

@@ -3,8 +3,9 @@
 //
 // Thread: the loop's. Owner: one read.
 
+#include "common/async/task.h"
 #include "fuse-client/file/block_map.h"
-#include "fuse-client/remote/store_reader.h"
+#include "fuse-client/remote/block_source.h"
 
 #include <optional>
 
@@ -31,7 +32,7 @@ class ReadParts {
   std::vector<Part> parts_;
 };
 
-kj::Promise<ReadResult> readSlices(StoreReader& storage, const std::vector<ReadSlice>& slices,
+kj::Promise<ReadResult> readSlices(BlockSource& storage, const std::vector<ReadSlice>& slices,
                                    uint64_t viewMin);
 
 }  // namespace dfs

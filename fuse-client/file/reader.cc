@@ -39,7 +39,7 @@ struct Reader::Operation {
   bool hasFailed = false;  // whatever has changed meanwhile
 };
 
-Reader::Reader(Env& env, Session& session, StoreReader& storage, MetadataCache& cache,
+Reader::Reader(Env& env, Session& session, BlockSource& storage, MetadataCache& cache,
                MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks,
                FileLeases* leases, uint32_t readAheadPieceBytes)
     : env_(env),

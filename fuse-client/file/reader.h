@@ -11,14 +11,14 @@
 #include "fuse-client/file/recent_writes.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/remote/block_source.h"
 #include "fuse-client/remote/session.h"
-#include "fuse-client/remote/store_reader.h"
 
 namespace dfs {
 
 class Reader {
  public:
-  Reader(Env& env, Session& session, StoreReader& storage, MetadataCache& cache,
+  Reader(Env& env, Session& session, BlockSource& storage, MetadataCache& cache,
          MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks,
          FileLeases* leases = nullptr,  // null: this client takes none
          uint32_t readAheadPieceBytes = kReadBytesMax);

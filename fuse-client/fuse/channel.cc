@@ -187,6 +187,12 @@ void FuseChannel::paceBy(RequestPacer& pacer) {
   pacer.resumeBy([this](kj::ArrayPtr<kj::byte> request) { admit(request, false); });
 }
 
+void FuseChannel::replyOn(WorkerPool& workers, kj::Function<bool()> isNotifying) {
+  replies_.connect({workers, fuse_session_fd(session_), kj::mv(isNotifying), [](uint64_t unique) {
+                      if (requestLog != nullptr) requestLog->answered(unique);
+                    }});
+}
+
 void FuseChannel::admit(kj::ArrayPtr<kj::byte> request, bool mayDelay) {
   KJ_IF_MAYBE(filter, filter_) {
     auto head = headerOf(request);
@@ -211,6 +217,8 @@ void FuseChannel::dispatch(kj::ArrayPtr<kj::byte> request) {
     initFlags = offered & kInitFlagsWanted;
     features_ = {(offered & kHasExpireOnly) != 0, (offered & kDirectIoAllowMmap) != 0};
   }
+  if (head.opcode != FUSE_READ) replies_.finish(head.nodeid);
+  if (head.opcode == FUSE_COPY_FILE_RANGE) replies_.finishAll();  // it names only its source
   requests_.came(head.opcode, head.nodeid,
                  {request.asChars().begin(), head.opcode == FUSE_SETLKW ? request.size() : 0},
                  head.unique);

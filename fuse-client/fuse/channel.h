@@ -7,6 +7,7 @@
 #include "common/base/outcome.h"
 #include "common/host/mounts.h"
 #include "fuse-client/fuse/newer_requests.h"
+#include "fuse-client/fuse/read_replies.h"
 #include "fuse-client/fuse/request_counts.h"
 #include "fuse-client/fuse/request_log.h"
 #include "fuse-client/vfs/state_transfer.h"
@@ -60,6 +61,9 @@ class FuseChannel {
   fuse_session* session() { return session_; }
   const RequestCounts& requests() const { return requests_; }
   RequestCounts& requests() { return requests_; }
+  ReadReplies& replies() { return replies_; }
+  void replyOn(WorkerPool& workers, kj::Function<bool()> isNotifying);
+  // As in ReadReplies. REQUIRES: it is mounted or attached.
   void paceBy(RequestPacer& pacer);  // which outlives this object, and is stopped before it goes
 
   // --- remounts and crashes
@@ -103,6 +107,7 @@ class FuseChannel {
   std::vector<uint64_t> interrupted_;      // by a crash
   std::vector<kj::Array<kj::byte>> held_;  // oldest first
   RequestCounts requests_;
+  ReadReplies replies_;
   kj::Own<kj::UnixEventPort::FdObserver> observer_;
   kj::Array<kj::byte> buffer_;  // of the current request; replaced if its handler keeps it
 };

@@ -85,15 +85,18 @@ Task<void> Invalidator::runUntilBlocked(DropThreads::Call call) {
 }
 
 kj::Promise<void> Invalidator::dropPages(InodeId ino, uint64_t offset, uint64_t bytes) {
+  finishReads(ino);
   return (bytes == 0 ? threads_ : rangeThreads_).run(dropping(ino, offset, bytes));
 }
 
 kj::Promise<void> Invalidator::dropUnlockedPages(InodeId ino, uint64_t offset, uint64_t bytes) {
+  finishReads(ino);
   return runUntilBlocked(dropping(ino, offset, bytes));
 }
 
 kj::Maybe<kj::Promise<bool>> Invalidator::endTimeout(InodeId ino) {
   if (!serves_) return nullptr;  // nothing is answered any more
+  finishReads(ino);
   auto end = [session = session_, node = nodeOf(ino)]() {
     int rc = fuse_lowlevel_notify_inval_inode(session, node, -1, 0);
     check(node, rc);
@@ -126,6 +129,7 @@ kj::Promise<void> Invalidator::dropName(InodeId directory, std::string name) {
 }
 
 kj::Promise<void> Invalidator::storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) {
+  finishReads(ino);
   auto node = nodeOf(ino);
   auto bytes = static_cast<uint32_t>(data.size());
   auto source = sources_.copyToOwnPage(data);
@@ -139,6 +143,7 @@ kj::Promise<void> Invalidator::storePages(InodeId ino, uint64_t offset, kj::Arra
 
 kj::Promise<void> Invalidator::raiseSize(InodeId ino, uint64_t size) {
   // The kernel ignores an empty store, and a real byte could overwrite one that was just stored through a mapping.
+  finishReads(ino);
   auto node = nodeOf(ino);
   return runUntilBlocked([fd = fuse_session_fd(session_), node, size](bool wanted) {
     if (wanted) check(node, notifyStore(fd, node, size - 1, nullptr, 1));

@@ -13,6 +13,7 @@
 #include "fuse-client/fuse/drop_threads.h"
 #include "fuse-client/fuse/inode_probe.h"
 #include "fuse-client/fuse/newer_requests.h"
+#include "fuse-client/fuse/read_replies.h"
 #include "fuse-client/fuse/store_sources.h"
 #include "fuse-client/vfs/vfs.h"
 
@@ -21,8 +22,8 @@ namespace dfs {
 class Invalidator final : public KernelCaches {
  public:
   Invalidator(fuse_session* session, const DirectoryPlaces& places, const KernelFeatures& features,
-              kj::Timer& timer)
-      : session_(session), places_(places), features_(features), timer_(timer) {}
+              ReadReplies& replies, kj::Timer& timer)
+      : session_(session), places_(places), features_(features), replies_(replies), timer_(timer) {}
   // On destruction it waits for the notifications that are under way. REQUIRES: requests are still answered until ended(), for they
   // may wait for some.
 
@@ -53,12 +54,17 @@ class Invalidator final : public KernelCaches {
   kj::Promise<void> storePages(InodeId ino, uint64_t offset, kj::Array<kj::byte> data) override;
   kj::Promise<void> raiseSize(InodeId ino, uint64_t size) override;
   kj::Promise<std::optional<uint64_t>> cachedSize(InodeId ino) override {
+    finishReads(ino);
     return probe_.cachedSize(ino);
   }
   kj::Promise<bool> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others) override {
+    finishReads(ino);
     return probe_.offerAttributes(ino, size, others);
   }
-  kj::Promise<kj::Own<InodeHold>> lockInode(InodeId ino) override { return probe_.lockInode(ino); }
+  kj::Promise<kj::Own<InodeHold>> lockInode(InodeId ino) override {
+    finishReads(ino);
+    return probe_.lockInode(ino);
+  }
   void withdrawOffers(InodeId ino) override { probe_.withdrawOffers(ino); }
   bool mapsDirectFiles() const override { return features_.mapsDirectFiles; }
   kj::Maybe<kj::Promise<bool>> endTimeout(InodeId ino) override;
@@ -68,12 +74,14 @@ class Invalidator final : public KernelCaches {
 
  private:
   uint64_t nodeOf(InodeId ino) const;
+  void finishReads(InodeId ino) { replies_.finish(nodeOf(ino)); }
   DropThreads::Call dropping(InodeId ino, uint64_t offset, uint64_t bytes) const;
   Task<void> runUntilBlocked(DropThreads::Call call);
 
   fuse_session* const session_;
   const DirectoryPlaces& places_;
   const KernelFeatures& features_;
+  ReadReplies& replies_;
   kj::Timer& timer_;
   InodeId root_ = kRootInode;
   bool serves_ = true;

@@ -1,6 +1,7 @@
 #include "fuse-client/fuse/ops.h"
 
 #include "common/base/shared_bytes.h"
+#include "common/host/mounts.h"
 #include "fuse-client/fuse/inode_probe.h"
 #include "fuse-client/fuse/newer_requests.h"
 #include "fuse-client/vfs/wire_forms.h"
@@ -146,8 +147,9 @@ void create(fuse_req_t req, fuse_ino_t parent, const char* name, mode_t mode, fu
 void read(fuse_req_t req, fuse_ino_t, size_t bytes, off_t offset, fuse_file_info* fi) {
   withBytes(req, *fi, InterruptWatch::Kind::READ, [&](FuseOps& o, Request& r) {
     // Only direct reads name a lock owner.
-    return o.read(r, fi->fh, static_cast<uint64_t>(offset), static_cast<uint32_t>(bytes),
-                  fi->lock_owner == 0);
+    ReadHow how{fi->lock_owner == 0, r.context().pid,
+                (fi->flags & (kWarmFlags | O_ACCMODE)) == kWarmFlags};
+    return o.read(r, fi->fh, static_cast<uint64_t>(offset), static_cast<uint32_t>(bytes), how);
   });
 }
 void write(fuse_req_t req, fuse_ino_t, const char* data, size_t bytes, off_t offset,

@@ -10,6 +10,7 @@
 #include "fuse-client/fuse/directory_places.h"
 #include "fuse-client/fuse/name_listings.h"
 #include "fuse-client/fuse/program_names.h"
+#include "fuse-client/fuse/read_replies.h"
 #include "fuse-client/fuse/rename_guard.h"
 #include "fuse-client/fuse/request.h"
 #include "fuse-client/fuse/request_counts.h"
@@ -58,7 +59,7 @@ class FuseOps {
 
   Task<void> create(Request& r, fuse_ino_t parent, std::string name, mode_t mode, fuse_file_info fi);
   Task<void> open(Request& r, InodeId ino, fuse_file_info fi);
-  Task<void> read(Request& r, FileHandle handle, uint64_t offset, uint32_t bytes, bool cached);
+  Task<void> read(Request& r, FileHandle handle, uint64_t offset, uint32_t bytes, ReadHow how);
   Task<void> write(Request& r, FileHandle handle, uint64_t offset, kj::Array<kj::byte> data,
                    WriteHow how);
   Task<void> flush(Request& r, FileHandle handle, uint64_t lockOwner);
@@ -93,6 +94,7 @@ class FuseOps {
   void countedBy(const RequestCounts& requests) { serving_.open.countedBy(requests); }
   // Outlives this object's work.
   void setProbe(InodeProbe& probe) { probe_ = &probe; }  // likewise
+  void setReplies(ReadReplies& replies) { replies_ = &replies; }  // likewise; REQUIRES: countedBy()
   InodeProbe* probe() { return probe_; }
   void setMaxRead(uint32_t bytes) { maxRead_ = bytes; }  // the mount option, which INIT must repeat
   uint32_t maxRead() const { return maxRead_; }
@@ -141,6 +143,7 @@ class FuseOps {
   CallerStatus& callers_;
   ProgramNames programs_{callers_};
   InodeProbe* probe_ = nullptr;
+  ReadReplies* replies_ = nullptr;
   uint32_t maxRead_ = 0;
   bool maySelinuxBeOn_ = true;
   DirectoryPlaces places_;

@@ -65,15 +65,24 @@ Task<void> FuseOps::open(Request& r, InodeId ino, fuse_file_info fi) {
 }
 
 Task<void> FuseOps::read(Request& r, FileHandle handle, uint64_t offset, uint32_t bytes,
-                         bool cached) {
-  ReadHow how{cached, r.context().pid};
+                         ReadHow how) {
+  RequestCounts::Last request;
+  KJ_IF_MAYBE(counts, serving_.open.counts()) request = counts->last();
   auto data = co_await vfs_.read(handle, offset, bytes, how);
+  size_t size = data.ok() ? data->size() : 0;
+  bool isForThread = replies_ != nullptr && replies_->takes(request.node, size, serving_.open);
+  if (replies_ != nullptr && (!isForThread || size < bytes)) replies_->finish(request.node);
   if (!data.ok()) {
     r.error(data.err());
     co_return;
   }
-  count(r.context(), {.bytesRead = data->size()});
-  r.data(*data);
+  count(r.context(), {.bytesRead = size});
+  if (isForThread) {
+    co_await replies_->send(request.node, request.unique, kj::mv(*data));
+    if (!r.replied()) r.sentAlready();
+  } else {
+    r.data(*data);
+  }
 }
 
 Task<void> FuseOps::write(Request& r, FileHandle handle, uint64_t offset, kj::Array<kj::byte> data,

@@ -65,6 +65,7 @@ class Request {
   void data(kj::ArrayPtr<const kj::byte> bytes) {
     fuse_reply_buf(take(), reinterpret_cast<const char*>(bytes.begin()), bytes.size());
   }
+  void sentAlready() { fuse_reply_none(take()); }
   void written(size_t bytes) { fuse_reply_write(take(), bytes); }
   void offset(uint64_t at) { fuse_reply_lseek(take(), static_cast<off_t>(at)); }
   void noSuchOffset() { fuse_reply_err(take(), ENXIO); }

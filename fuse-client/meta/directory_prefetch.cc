@@ -7,6 +7,7 @@ constexpr uint32_t kFirst = 4;  // questions, then the first page
 constexpr uint32_t kEach = 32;  // for another one: a full page costs the name server about as much
 constexpr uint32_t kPagesMax = 16;  // of names alone, while a program waits
 constexpr size_t kDirectoriesMax = 1000;
+constexpr size_t kNamesPerDirectory = 100;  // a large cache follows more directories
 // An entry of a page costs about a tenth of a lookup.
 constexpr PrefetchBudget::Rates kRates{.itemsMax = 30'000, .perHit = 5, .perMiss = 1};
 // Both budgets together: half a lookup's cost for each miss, and one and a half for each that was saved.
@@ -30,7 +31,8 @@ uint32_t DirectoryPrefetch::missed(InodeId directory) {
     budget->hit(hits);
     budget->missed();
   }
-  if (directories_.size() >= kDirectoriesMax) directories_.clear();
+  if (directories_.size() >= kj::max(kDirectoriesMax, cache_.limit() / kNamesPerDirectory))
+    directories_.clear();
   auto& seen = directories_[directory];
   ++seen.questions;
   seen.hits += hits;

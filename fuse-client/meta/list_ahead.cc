@@ -153,42 +153,51 @@ uint32_t ListAhead::levelsBelow(Place place) const {
 void ListAhead::fetchMore() {
   uint32_t room = std::min<uint64_t>(budget_.items(), itemsPerCallMax());
   if (!fetching_.empty() || descents_ < kDescentsMin || room < kItemsPerCallMin) return;
-  if (!cache_.valid() || oplog_.isReplaying() || failedOn_ == session_.connection()) return;
+  if (!mayFetch()) return;
   fetching_ = choose(room);
   if (!fetching_.empty()) tasks_.add(fetch(room));
 }
 
-Task<void> ListAhead::fetch(uint32_t room) {
-  std::vector<uint32_t> levels;
-  levels.reserve(fetching_.size());
-  for (auto ino : fetching_) levels.push_back(levelsBelow(order_.find(ino)));
-  DirectoryLeases::Question question(leases_, fetching_);
-  auto make = [this, room, &levels, &question](schema::Session::Client& session) {
+bool ListAhead::mayFetch() {
+  return cache_.valid() && !oplog_.isReplaying() && failedOn_ != session_.connection();
+}
+
+Task<std::optional<capnp::Response<ListAhead::Results>>> ListAhead::askTrees(
+    std::vector<Tree> trees, uint32_t room, bool wantsLeases) {
+  auto make = [&trees, room, wantsLeases](schema::Session::Client& session) {
     auto request = session.listTreesRequest();
-    auto trees = request.initTrees(fetching_.size());
-    for (unsigned i = 0; i < trees.size(); ++i) {
-      trees[i].setIno(fetching_[i].value);
-      trees[i].setLevels(levels[i]);
+    auto list = request.initTrees(trees.size());
+    for (unsigned i = 0; i < list.size(); ++i) {
+      list[i].setIno(trees[i].ino.value);
+      list[i].setLevels(trees[i].levels);
     }
     request.setEntriesMax(room);
-    request.setOwn(question.wants());
+    request.setOwn(wantsLeases);
     return request;
   };
   auto era = session_.era();
   // It may overtake queued commands, because the cache keeps nothing that they change (M3, M4).
   kj::Promise<capnp::Response<Results>> asked = session_.ask<Results>(make);
   auto tried = co_await attempt(kj::mv(asked));
-  fetching_.clear();
-  replied_.wake();
-  if (era != session_.era()) co_return;  // it may have overtaken their replay
+  if (era != session_.era()) co_return std::nullopt;  // it may have overtaken their replay
   KJ_IF_MAYBE(answer, tried.value) {
-    if (answer->getErr() == Errno::OK) {
-      keep(*answer, question);
-      fetchMore();
-      co_return;
-    }
+    if (answer->getErr() == Errno::OK) co_return kj::mv(*answer);
   }
   failedOn_ = session_.connection();
+  co_return std::nullopt;
+}
+
+Task<void> ListAhead::fetch(uint32_t room) {
+  std::vector<Tree> trees;
+  trees.reserve(fetching_.size());
+  for (auto ino : fetching_) trees.push_back({ino, levelsBelow(order_.find(ino))});
+  DirectoryLeases::Question question(leases_, fetching_);
+  auto answer = co_await askTrees(kj::mv(trees), room, question.wants());
+  fetching_.clear();
+  replied_.wake();
+  if (!answer) co_return;
+  keep(*answer, question);
+  fetchMore();
 }
 
 void ListAhead::keep(Results::Reader answer, DirectoryLeases::Question& question) {

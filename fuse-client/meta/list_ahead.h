@@ -34,9 +34,18 @@ class ListAhead {
   Task<void> fetched(InodeId directory);  // the reply has come; it may lack the directory
   uint64_t hits() const { return hits_; }  // directories that a program then listed from the cache
 
+  struct Tree {
+    InodeId ino;
+    uint32_t levels;  // below it
+  };
+  using Results = schema::Session::ListTreesResults;
+  bool mayFetch();
+  Task<std::optional<capnp::Response<Results>>> askTrees(std::vector<Tree> trees, uint32_t room,
+                                                         bool wantsLeases);
+  // The RPC alone. None: it has failed, or must not be cached. REQUIRES: mayFetch().
+
  private:
   using Place = WalkOrder::Place;
-  using Results = schema::Session::ListTreesResults;
 
   size_t nodesMax() const;
   uint32_t itemsPerCallMax() const;

@@ -600,6 +600,28 @@ std::vector<InodeId> MetadataCache::invalidate(schema::Callback::DropParams::Rea
   return droppedWhole;
 }
 
+void MetadataCache::accessed(schema::Callback::AccessedParams::Reader what) {
+  bool isOvertaken = what.getCount() < heard_;  // what is cached may be newer
+  heard_ = kj::max(heard_, what.getCount());
+  for (auto time : what.getTimes()) {
+    InodeId ino(time.getIno());
+    kernel_.directoryTimeouts().end(ino);
+    kernel_.fileTimeouts().end(ino);
+    auto known = peekAttributes(ino).orDefault({});
+    if (isOvertaken || !known.hasCtime() ||
+        fromWire(known.getCtime()) != fromWire(time.getCtime())) {
+      evictAttributes(ino);
+      continue;
+    }
+    capnp::MallocMessageBuilder message(64);
+    message.setRoot(known);
+    auto attr = message.getRoot<schema::Attr>();
+    attr.setAtime(time.getAtime());
+    inodes_.at(ino.value).attributes = capnp::clone(attr.asReader());
+    KJ_IF_MAYBE(leases, leases_) leases->invalidateAttributes(ino);
+  }
+}
+
 void MetadataCache::reset() {
   invalidateAll();
   untilMs_ = heard_ = dropped_ = 0;

@@ -153,6 +153,7 @@ class MetadataCache {
   void renewed(uint64_t sentMs, uint64_t drop);
   std::vector<InodeId> invalidate(schema::Callback::DropParams::Reader what);
   // Returns the directories of its entries that were dropped whole.
+  void accessed(schema::Callback::AccessedParams::Reader what);
   size_t size() const { return inodes_.size() + names_; }
   uint64_t answers() const { return answers_; }  // that it has given
   void markPrefetched(InodeId ino);

@@ -21,14 +21,17 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 #include <fstream>
+#include <thread>
 
 namespace dfs {
 namespace {
 
 constexpr uint32_t kDrainMs = 5;
 constexpr uint64_t kEndMs = 2'000;  // for the end of a session that came to nothing
+constexpr uint32_t kWorkersMax = 4;
 
 void raiseReadAhead(const MountLine& m) {
   // Only root may; without it reads come in pieces of 128 KiB and all works.
@@ -61,8 +64,7 @@ MountFlags flagsOf(const MountOptions& options) {
   return flags;
 }
 
-VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sessionAt,
-                        LocalCopies* localCopies) {
+VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sessionAt) {
   VfsOptions vfs{options.nameservers,
                  hostName(),
                  options.mountpoint,
@@ -80,7 +82,6 @@ VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sess
                  groupMemoryFor(options.nameservers)};
   vfs.parallelDirectWrites = options.parallelDirectWrites;
   vfs.zone = options.zone;
-  vfs.localCopies = localCopies;
   vfs.programVersion = versionText();
   return vfs;
 }
@@ -88,7 +89,7 @@ VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sess
 }  // namespace
 
 Task<void> checkCluster(Env& env, MountOptions options) {
-  auto check = vfsOptionsOf(options, nullptr, nullptr);
+  auto check = vfsOptionsOf(options, nullptr);
   check.what = "dfs remount";
   check.isCommand = true;
   check.subdir.clear();  // it may have been renamed since
@@ -120,7 +121,11 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
       io_(io),
       env_(env),
       guard_(options.nameservers, kj::mv(guardPage)),
-      vfs_(newVfs(env, vfsOptionsOf(options, guard_.session(), &localCopies_))),
+      cacheDirectory_(options.cacheDirectory.empty()
+                          ? kj::Own<CacheDirectory>()
+                          : kj::heap<CacheDirectory>(options.cacheDirectory)),
+      workers_(std::clamp(std::thread::hardware_concurrency(), 1U, kWorkersMax), "dfs-work"),
+      vfs_(newVfs(env, vfsOptions())),
       ops_(*vfs_, env.clock.timer(), callers_),
       channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)) {
   vfs_->setCallers(callers_);
@@ -149,6 +154,20 @@ Mount::~Mount() noexcept(false) {
   vfs_ = nullptr;
 }
 
+VfsOptions Mount::vfsOptions() {
+  auto vfs = vfsOptionsOf(options_, guard_.session());
+  vfs.localCopies = &localCopies_;
+  vfs.workers = &workers_;
+  vfs.cacheDisk = cacheDirectory_.get();
+  vfs.cacheBytes = options_.cacheBytes;
+  return vfs;
+}
+
+void Mount::replyOnWorkers() {
+  channel_.replyOn(workers_, [this]() { return !invalidator_->idle(); });
+  ops_.setReplies(channel_.replies());
+}
+
 void Mount::mountInKernel() {
   if (vfs_->isReadOnly() && !options_.readOnly) {
     auto flags = flagsOf(options_);
@@ -162,11 +181,12 @@ void Mount::mountInKernel() {
     watchSupervisor();
   });
   channel_.mount(options_.mountpoint.c_str());
+  replyOnWorkers();
 }
 
 void Mount::makeInvalidator() {
   invalidator_ = kj::heap<Invalidator>(channel_.session(), ops_.places(), channel_.features(),
-                                       env_.clock.timer());
+                                       channel_.replies(), env_.clock.timer());
   invalidator_->setRoot(vfs_->root());
   ops_.setProbe(invalidator_->probe());
   ops_.pacer().policy().setKernel(*invalidator_);
@@ -307,6 +327,8 @@ Task<void> Mount::remount(std::string program, int requester) {
 }
 
 void Mount::replaceProgram(const std::string& program, int requester) {
+  KJ_REQUIRE(cacheDirectory_.get() == nullptr || !cacheDirectory_->hangs(),
+             "the disk of its cache does not answer", options_.cacheDirectory);
   KJ_LOG(INFO, "remounting", program);
   OutgoingState state(recovers());
   auto saved = state.get();
@@ -341,6 +363,7 @@ void Mount::restore(schema::MountState::Reader saved) {
   makeInvalidator();
   ops_.restore(fuse);
   channel_.restore(fuse, copyOfDescriptor(fuse.getDeviceFd()), options_.mountpoint.c_str());
+  replyOnWorkers();
   vfs_->setKernel(*invalidator_);
   controlKernel(KJ_ASSERT_NONNULL(channel_.line()));
   armRecovery();

@@ -10,6 +10,7 @@
 #include "fuse-client/fuse/channel.h"
 #include "fuse-client/fuse/invalidator.h"
 #include "fuse-client/fuse/ops.h"
+#include "fuse-client/mount/cache_directory.h"
 #include "fuse-client/mount/crash_recovery.h"
 #include "fuse-client/mount/local_copy_directory.h"
 #include "fuse-client/mount/mount_options.h"
@@ -52,7 +53,9 @@ class Mount {
   // Makes serve() end when the last user is gone; soon if nobody uses it.
 
  private:
+  VfsOptions vfsOptions();
   void mountInKernel();
+  void replyOnWorkers();
   void makeInvalidator();
   void controlKernel(const MountLine& line);
   void startGuard();
@@ -76,6 +79,8 @@ class Mount {
   Guard guard_;
   kj::Own<CrashRecovery> recovery_;  // null without a supervisor
   LocalCopyDirectory localCopies_;
+  kj::Own<CacheDirectory> cacheDirectory_;  // null without a disk cache
+  WorkerPool workers_;
   kj::Own<Vfs> vfs_;
   FuseOps ops_;
   FuseChannel channel_;

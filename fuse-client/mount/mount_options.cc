@@ -37,6 +37,8 @@ void toWire(const MountOptions& options, schema::MountState::Options::Builder to
   to.setMemoryBytes(options.memoryBytes);
   to.setSnapName(options.snapName.c_str());
   to.setZone(options.zone.c_str());
+  to.setCacheDirectory(options.cacheDirectory.c_str());
+  to.setCacheBytes(options.cacheBytes);
   to.setEmbeddedData(options.embeddedData.c_str());
   to.setEmbeddedLockFd(options.embeddedLock);
   to.setLogLevel(options.log.level.c_str());
@@ -63,6 +65,8 @@ MountOptions fromWire(schema::MountState::Options::Reader from) {
   options.memoryBytes = from.getMemoryBytes();
   options.snapName = from.getSnapName().cStr();
   options.zone = from.getZone().cStr();
+  options.cacheDirectory = from.getCacheDirectory().cStr();
+  options.cacheBytes = from.getCacheBytes();
   options.embeddedData = from.getEmbeddedData().cStr();
   options.embeddedLock = from.getEmbeddedLockFd();
   options.log.level = from.getLogLevel().cStr();

@@ -31,6 +31,8 @@ struct MountOptions {
   uint64_t attachMsMax = 30'000;     // how long a cluster may take to answer before mounting fails
   std::string snapName = kSnapName;  // empty: history is not shown
   std::string zone;
+  std::string cacheDirectory;  // absolute; empty: there is no disk cache
+  uint64_t cacheBytes = kDiskCacheBytes;
 
   // What main() has set up, for the program that takes over.
   LogOptions log;

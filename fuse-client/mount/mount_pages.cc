@@ -27,6 +27,20 @@ std::string metricsOf(const status::Mount& all) {
               MetricsWriter::label("to", "stores"));
   out.counter("dfs_mount_read_bytes_total", "Bytes read from stores", stores.bytesRead);
   out.counter("dfs_mount_written_bytes_total", "Bytes written to stores", stores.bytesWritten);
+  if (const auto& cache = all.client.cache) {
+    out.gauge("dfs_mount_cache_bytes", "Bytes in the disk cache",
+              static_cast<double>(cache->bytes));
+    out.gauge("dfs_mount_cache_limit_bytes", "Size limit of the disk cache",
+              static_cast<double>(cache->bytesMax));
+    out.gauge("dfs_mount_cache_working", "0 while the disk cache fails or is too slow",
+              cache->trouble.empty() ? 1 : 0);
+    out.counter("dfs_mount_cache_hit_bytes_total", "Bytes read from the disk cache",
+                cache->hitBytes);
+    out.counter("dfs_mount_cache_miss_bytes_total", "Bytes that the disk cache did not have",
+                cache->missBytes);
+    out.counter("dfs_mount_cache_evicted_bytes_total", "Bytes evicted from the disk cache",
+                cache->evictedBytes);
+  }
   out.counter("dfs_mount_recoveries_total", "Crashes that the mount has survived",
               all.client.recoveries);
   out.gauge("dfs_mount_waiting", "Requests in progress", static_cast<double>(waiting.size()));

@@ -63,6 +63,8 @@ Task<Lookups::Found> Lookups::fetch(InodeId parent, std::string name, bool saved
 Task<Outcome<Attr>> Lookups::lookupEntry(InodeId parent, std::string name, bool saved) {
   if (listAhead_.isFetching(parent) && cache_.lookup(parent, name) == nullptr)
     co_await listAhead_.fetched(parent);
+  if (subdirectories_.isFetching(parent) && cache_.lookup(parent, name) == nullptr)
+    co_await subdirectories_.fetched(parent);
   for (bool again = false;; again = true) {
     auto asked = files_.ticket();
     Found found;
@@ -70,8 +72,11 @@ Task<Outcome<Attr>> Lookups::lookupEntry(InodeId parent, std::string name, bool 
     KJ_IF_MAYBE(k, known) {
       found = kj::mv(*k);
     } else {
+      subdirectories_.missed(parent);
       found = co_await fetch(parent, name, saved);
     }
+    if (found.attr.kind != schema::Kind::DIRECTORY && !directoryLeases_.isExclusive(parent))
+      subdirectories_.searched(parent);
     if (found.err != Errno::OK) co_return found.err;
     auto& attr = found.attr;
     bool isNew = !kernel_.inodes().inUse(attr.ino);

@@ -12,6 +12,7 @@
 #include "fuse-client/meta/list_ahead.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/metadata_client.h"
+#include "fuse-client/meta/subdirectory_prefetch.h"
 #include "fuse-client/ops/inode_refs.h"
 
 namespace dfs {
@@ -52,6 +53,7 @@ class Lookups {
   kj::TaskSet& tasks_;
 
   DirectoryPrefetch prefetch_{cache_, directoryLeases_, tasks_};
+  SubdirectoryPrefetch subdirectories_{cache_, listAhead_, tasks_};
 };
 
 }  // namespace dfs

@@ -114,6 +114,9 @@ const std::map<std::string, Valued>& valuedWords() {
       {"http", [](Reading& r, const std::string& value) { r.a.mount.http = value; }},
       {"mem",
        [](Reading& r, const std::string& value) { r.a.mount.memoryBytes = mountBytesOf(value); }},
+      {"cache", [](Reading& r, const std::string& value) { r.a.mount.cacheDirectory = value; }},
+      {"cache_size",
+       [](Reading& r, const std::string& value) { r.a.mount.cacheBytes = mountBytesOf(value); }},
       {"recover",
        [](Reading& r, const std::string& value) { r.a.crashesPerMinute = mountCountOf(value); }},
       {"data", [](Reading& r, const std::string& value) { r.a.embedded.data = value; }},
@@ -168,6 +171,10 @@ std::vector<std::string> lasting(const MountOptions& m) {
   if (m.directIo) words.push_back("direct_io");
   if (m.parallelDirectWrites) words.push_back("parallel_direct_writes");
   if (m.memoryBytes != kMountMemory) words.push_back("mem=" + std::to_string(m.memoryBytes));
+  if (!m.cacheDirectory.empty()) {
+    words.push_back("cache=" + m.cacheDirectory);
+    words.push_back("cache_size=" + std::to_string(m.cacheBytes));
+  }
   if (!m.http.empty()) words.push_back("http=" + m.http);
   if (!m.zone.empty()) words.push_back("zone=" + m.zone);
   if (m.snapName != kSnapName) words.push_back("snapdir=" + m.snapName);
@@ -199,6 +206,7 @@ kj::Maybe<kj::String> takeWords(Arguments& a) {
   auto& snap = m.snapName;
   if (snap == "none") snap.clear();
   if (auto why = whyWrongMountValue("snapdir", snap); !why.empty()) return kj::str(why);
+  if (m.cacheDirectory == "none") m.cacheDirectory.clear();
   m.words = lasting(m);
   if (a.crashesPerMinute != 0) m.words.push_back("recover=" + std::to_string(a.crashesPerMinute));
   return nullptr;

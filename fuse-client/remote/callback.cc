@@ -51,6 +51,12 @@ kj::Promise<void> Session::CallbackServer::drop(DropContext context) {
   return session_.listener_->invalidate(context.getParams(), context.getResults());
 }
 
+kj::Promise<void> Session::CallbackServer::accessed(AccessedContext context) {
+  if (isCurrent() && session_.attachTries_ == attachTry_)
+    session_.listener_->accessed(context.getParams());
+  return kj::READY_NOW;
+}
+
 kj::Promise<void> Session::CallbackServer::prepareHandover(PrepareHandoverContext context) {
   if (!isCurrent()) return kj::READY_NOW;
   return session_.listener_->prepareHandover();

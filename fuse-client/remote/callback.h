@@ -17,6 +17,7 @@ class Session::CallbackServer final : public schema::Callback::Server {
   kj::Promise<void> stillUsed(StillUsedContext context) override;
   kj::Promise<void> viewChanged(ViewChangedContext context) override;
   kj::Promise<void> drop(DropContext context) override;
+  kj::Promise<void> accessed(AccessedContext context) override;
   kj::Promise<void> breakLocks(BreakLocksContext context) override;
   kj::Promise<void> recallLocks(RecallLocksContext context) override;
   kj::Promise<void> report(ReportContext context) override;

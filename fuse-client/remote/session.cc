@@ -202,6 +202,8 @@ Task<bool> Session::attachOnce() {
   request.setObeysLimits(true);
   request.setKnowsPolicies(true);
   request.setDropsNames(true);
+  request.setTakesAccessTimes(true);
+  request.setCachedMax(kj::min(options_.cachedMax, UINT32_MAX));
   request.setTakesEarlyRecalls(true);
   request.setRecoveries(recoveries_);
   if (!options_.programVersion.empty()) request.setProgramVersion(options_.programVersion.c_str());

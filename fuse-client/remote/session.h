@@ -49,6 +49,7 @@ struct SessionOptions {
   std::string zone = {};
   std::string programVersion = {};
   bool isSingle = false;  // no other session follows it: a lockout does
+  uint64_t cachedMax = 0;  // as in NameServer.attach
 };
 
 struct LeaderFeatures {

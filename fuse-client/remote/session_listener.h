@@ -49,6 +49,7 @@ class SessionListener {
   virtual std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos) = 0;
   virtual kj::Promise<void> invalidate(schema::Callback::DropParams::Reader what,
                                        schema::Callback::DropResults::Builder results) = 0;
+  virtual void accessed(schema::Callback::AccessedParams::Reader what) = 0;
   virtual kj::Promise<void> prepareHandover() = 0;
 };
 

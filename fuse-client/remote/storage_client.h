@@ -12,7 +12,7 @@ namespace dfs {
 
 class StorageClient {
  public:
-  StorageClient(Env& env, Session& session);
+  StorageClient(Env& env, Session& session, WorkerPool* workers = nullptr);
   KJ_DISALLOW_COPY(StorageClient);
 
   StoreReader& reader() { return reader_; }

@@ -9,6 +9,21 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kReadPatienceMs = 2'000;  // then another copy is tried
+constexpr size_t kWorkerBytesMin = 256 << 10;  // less is verified sooner than a thread is woken
+
+std::vector<StoreReader::Checksum> checksumsIn(schema::StorageDaemon::Checksums::Reader reply,
+                                               uint32_t bytes) {
+  std::vector<StoreReader::Checksum> all;
+  auto units = reply.getUnits();
+  uint32_t covered = 0;
+  for (auto sum : reply.getSums()) {
+    if (covered >= bytes) return {};
+    all.push_back({sum, kUnitBytes * (all.size() < units.size() ? units[all.size()] : 1U)});
+    covered += all.back().bytes;
+  }
+  if (reply.getErr() != Errno::OK || covered < bytes) return {};
+  return all;
+}
 
 }  // namespace
 
@@ -88,7 +103,16 @@ Task<Outcome<kj::Array<kj::byte>>> StoreReader::readFrom(NodeId node, Reading wh
   }
   auto data = answer.getData();
   if (data.size() > what.bytes) co_return Errno::CORRUPT;
-  if (data.size() > 0 && !sumsMatch(what.offset, data, answer.getSums())) co_return Errno::CORRUPT;
+  auto verify = [offset = what.offset, data, sums = answer.getSums()]() {
+    return data.size() == 0 || sumsMatch(offset, data, sums);
+  };
+  bool isIntact = false;
+  if (isForWorkers(data.size())) {
+    isIntact = co_await workers_->run(verify);
+  } else {
+    isIntact = verify();
+  }
+  if (!isIntact) co_return Errno::CORRUPT;
   calls_.counts().bytesRead += data.size();
   // A small read is cheaper to copy than to keep its message and question for.
   if (data.size() <= kControlBytesMax) co_return kj::heapArray<kj::byte>(data);
@@ -150,32 +174,57 @@ Task<Outcome<kj::Array<kj::byte>>> StoreReader::readLoop(Reading what, uint64_t 
   }
 }
 
-struct StoreReader::SmallRead {
-  std::vector<SmallBlock> blocks;
-  kj::Array<kj::Array<kj::byte>> contents;
-};
+bool StoreReader::isForWorkers(size_t bytes) const {
+  return workers_ != nullptr && bytes >= kWorkerBytesMin;
+}
 
-Task<kj::Array<kj::Array<kj::byte>>> StoreReader::readSmall(std::vector<SmallBlock> blocks,
-                                                            uint64_t viewMin) {
-  SmallRead all;
-  all.blocks = kj::mv(blocks);
-  all.contents = kj::heapArray<kj::Array<kj::byte>>(all.blocks.size());
+uint64_t StoreReader::epochOf(BlockId block) const {
+  auto chain = session_.view().chain(block.chain());
+  return chain == nullptr ? 0 : chain->epoch;
+}
+
+Task<void> StoreReader::askEachStore(const std::vector<BlockRange>& ranges, uint64_t viewMin,
+                                     kj::Function<kj::Promise<void>(NodeId, Indexes)> ask) {
   co_await session_.viewAtLeast(kj::max(viewMin, session_.sessionView()));
-  std::map<NodeId, std::vector<size_t>> perNode;
-  for (size_t i = 0; i < all.blocks.size(); ++i) {
-    auto block = all.blocks[i].block;
+  std::map<NodeId, Indexes> perNode;
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    auto [block, offset, bytes] = ranges[i];
     auto chain = session_.view().chain(block.chain());
     if (chain == nullptr) continue;
-    auto order = readOrder(*chain, {block, 0, all.blocks[i].bytes});
+    auto order = readOrder(*chain, {block, offset, kj::min(bytes, kControlBytesMax)});
     if (!order.empty()) perNode[order[0]].push_back(i);
   }
   auto calls = kj::heapArrayBuilder<kj::Promise<void>>(perNode.size());
   for (auto& [node, which] : perNode) {
-    kj::Promise<void> call = readSmallFrom(node, all, kj::mv(which));
-    calls.add(call.catch_([](kj::Exception&&) {}));  // what lacks is asked for when it is wanted
+    // What lacks is read when it is wanted.
+    calls.add(ask(node, kj::mv(which)).catch_([](kj::Exception&&) {}));
   }
   co_await kj::joinPromises(calls.finish());
-  co_return kj::mv(all.contents);
+}
+
+kj::Promise<kj::Array<kj::Array<kj::byte>>> StoreReader::readSmall(std::vector<BlockRange> blocks,
+                                                                   uint64_t viewMin) {
+  return readAllSmall(kj::mv(blocks), viewMin);
+}
+
+Task<kj::Array<kj::Array<kj::byte>>> StoreReader::readAllSmall(std::vector<BlockRange> blocks,
+                                                               uint64_t viewMin) {
+  auto contents = kj::heapArray<kj::Array<kj::byte>>(blocks.size());
+  auto ask = [&](NodeId node, Indexes which) -> kj::Promise<void> {
+    return readSmallFrom(node, blocks, kj::mv(which), contents);
+  };
+  co_await askEachStore(blocks, viewMin, kj::mv(ask));
+  co_return kj::mv(contents);
+}
+
+Task<std::vector<std::vector<StoreReader::Checksum>>> StoreReader::checksums(
+    std::vector<BlockRange> ranges, uint64_t viewMin) {
+  std::vector<std::vector<Checksum>> all(ranges.size());
+  auto ask = [&](NodeId node, Indexes which) -> kj::Promise<void> {
+    return checksumsFrom(node, ranges, kj::mv(which), all);
+  };
+  co_await askEachStore(ranges, viewMin, kj::mv(ask));
+  co_return kj::mv(all);
 }
 
 void StoreReader::connectForSmallReads(ChainId chain) {
@@ -190,8 +239,8 @@ void StoreReader::connectForSmallReads(ChainId chain) {
   }
 }
 
-Task<void> StoreReader::readSmallFrom(NodeId node, SmallRead& all, std::vector<size_t> which) {
-  // A reference: readSmall() awaits this.
+Task<void> StoreReader::readSmallFrom(NodeId node, const std::vector<BlockRange>& blocks,
+                                      Indexes which, kj::ArrayPtr<kj::Array<kj::byte>> into) {
   auto beganMs = env_.clock.bootMs();
   KJ_DEFER(latency_.record(node, beganMs, env_.clock.bootMs()));
   ++calls_.counts().calls;
@@ -199,23 +248,54 @@ Task<void> StoreReader::readSmallFrom(NodeId node, SmallRead& all, std::vector<s
   auto request = client.readSmallRequest();
   calls_.fillContext(request.initAt(), 0);
   auto wanted = request.initBlocks(static_cast<uint32_t>(which.size()));
+  size_t bytes = 0;
   for (uint32_t i = 0; i < which.size(); ++i) {
-    auto& one = all.blocks[which[i]];
+    const auto& one = blocks[which[i]];
     wanted[i].setBlock(one.block.value);
     wanted[i].setBytes(one.bytes);
-    auto chain = session_.view().chain(one.block.chain());
-    wanted[i].setEpoch(chain == nullptr ? 0 : chain->epoch);
+    wanted[i].setEpoch(epochOf(one.block));
+    bytes += one.bytes;
   }
   kj::Promise<capnp::Response<schema::StorageDaemon::ReadSmallResults>> sent = request.send();
   auto answer = co_await withTimeout(env_, kReadPatienceMs, kj::mv(sent));
-  auto contents = answer.getContents();
-  for (uint32_t i = 0; i < contents.size() && i < which.size(); ++i) {
-    auto data = contents[i].getData();
-    bool good = contents[i].getErr() == Errno::OK && data.size() == all.blocks[which[i]].bytes &&
-                sumsMatch(0, data, contents[i].getSums());
-    if (!good) continue;
-    calls_.counts().bytesRead += data.size();
-    all.contents[which[i]] = kj::heapArray<kj::byte>(data);
+  auto takeIntact = [contents = answer.getContents(), &blocks, &which, into]() mutable {
+    for (uint32_t i = 0; i < contents.size() && i < which.size(); ++i) {
+      auto data = contents[i].getData();
+      bool good = contents[i].getErr() == Errno::OK && data.size() == blocks[which[i]].bytes &&
+                  sumsMatch(0, data, contents[i].getSums());
+      if (good) into[which[i]] = kj::heapArray<kj::byte>(data);
+    }
+  };
+  if (isForWorkers(bytes)) {
+    co_await workers_->run(takeIntact);
+  } else {
+    takeIntact();
+  }
+  for (auto i : which) calls_.counts().bytesRead += into[i].size();
+}
+
+Task<void> StoreReader::checksumsFrom(NodeId node, const std::vector<BlockRange>& ranges,
+                                      Indexes which, std::vector<std::vector<Checksum>>& into) {
+  auto beganMs = env_.clock.bootMs();
+  KJ_DEFER(latency_.record(node, beganMs, env_.clock.bootMs()));
+  ++calls_.counts().calls;
+  auto client = co_await withTimeout(env_, kReadPatienceMs, calls_.doors().storage(node, false));
+  auto request = client.checksumsRequest();
+  calls_.fillContext(request.initAt(), 0);
+  auto wanted = request.initRanges(static_cast<uint32_t>(which.size()));
+  for (uint32_t i = 0; i < which.size(); ++i) {
+    const auto& range = ranges[which[i]];
+    wanted[i].setBlock(range.block.value);
+    wanted[i].setOffset(range.offset);
+    wanted[i].setBytes(range.bytes);
+    wanted[i].setEpoch(epochOf(range.block));
+  }
+  kj::Promise<capnp::Response<schema::StorageDaemon::ChecksumsResults>> sent = request.send();
+  auto answer = co_await withTimeout(env_, kReadPatienceMs, kj::mv(sent));
+  auto results = answer.getResults();
+  for (uint32_t i = 0; i < results.size() && i < which.size(); ++i) {
+    into[which[i]] = checksumsIn(results[i], ranges[which[i]].bytes);
+    calls_.counts().bytesRead += into[which[i]].size() * sizeof(uint64_t);
   }
 }
 

@@ -5,31 +5,34 @@
 // Invariant: the data that a call returns has matched its sums here.
 
 #include "common/async/background_tasks.h"
+#include "common/async/worker_pool.h"
+#include "fuse-client/remote/block_source.h"
 #include "fuse-client/remote/locality.h"
 #include "fuse-client/remote/read_latency.h"
 #include "fuse-client/remote/store_calls.h"
 
 namespace dfs {
 
-class StoreReader final {
+class StoreReader final : public BlockSource {
  public:
-  StoreReader(Env& env, Session& session, StoreCalls& calls)
-      : env_(env), session_(session), calls_(calls) {}
+  StoreReader(Env& env, Session& session, StoreCalls& calls, WorkerPool* workers)
+      : env_(env), session_(session), calls_(calls), workers_(workers) {}
+  // workers: they verify large replies; null: the loop does.
   KJ_DISALLOW_COPY(StoreReader);
 
   kj::Promise<Outcome<kj::Array<kj::byte>>> read(BlockId block, uint32_t offset, uint32_t bytes,
-                                                 uint64_t viewMin);
-  // Shorter than asked for: never written beyond. NO_BLOCK: no serving member has it (C9). IO: every
-  // copy is bad, or the session ended. The result may own an RPC message: free it on the loop's thread.
+                                                 uint64_t viewMin) override;
+  kj::Promise<kj::Array<kj::Array<kj::byte>>> readSmall(std::vector<BlockRange> blocks,
+                                                        uint64_t viewMin) override;
+  void connectForSmallReads(ChainId chain) override;
 
-  struct SmallBlock {
-    BlockId block;
-    uint32_t bytes;
+  struct Checksum {
+    uint64_t sum;    // of so many bytes, with zeros beyond the range
+    uint32_t bytes;  // whole units
   };
-  Task<kj::Array<kj::Array<kj::byte>>> readSmall(std::vector<SmallBlock> blocks, uint64_t viewMin);
-  // From their beginning, kReadBytesMax together, each store asked once. Empty: ask for that one by read().
-  void connectForSmallReads(ChainId chain);
-  // Begins to connect to those of its members that readSmall() would ask.
+  Task<std::vector<std::vector<Checksum>>> checksums(std::vector<BlockRange> ranges,
+                                                     uint64_t viewMin);
+  // As StorageDaemon.checksums, each store asked once. They cover their range, or are empty.
 
   kj::Promise<Outcome<kj::Array<kj::byte>>> filled(BlockId block, uint32_t validEnd,
                                                    uint64_t viewMin);
@@ -49,8 +52,18 @@ class StoreReader final {
   Task<Outcome<kj::Array<kj::byte>>> readLoop(Reading what, uint64_t viewMin);
   Task<Outcome<kj::Array<kj::byte>>> readFrom(NodeId node, Reading what, uint64_t epoch,
                                               uint64_t timeoutMs);
-  struct SmallRead;
-  Task<void> readSmallFrom(NodeId node, SmallRead& all, std::vector<size_t> which);
+  using Indexes = std::vector<size_t>;  // of ranges
+  Task<void> askEachStore(const std::vector<BlockRange>& ranges, uint64_t viewMin,
+                          kj::Function<kj::Promise<void>(NodeId, Indexes)> ask);
+  Task<kj::Array<kj::Array<kj::byte>>> readAllSmall(std::vector<BlockRange> blocks,
+                                                    uint64_t viewMin);
+  // The references of these two live in the call that awaits them.
+  Task<void> readSmallFrom(NodeId node, const std::vector<BlockRange>& blocks, Indexes which,
+                           kj::ArrayPtr<kj::Array<kj::byte>> into);
+  Task<void> checksumsFrom(NodeId node, const std::vector<BlockRange>& ranges, Indexes which,
+                           std::vector<std::vector<Checksum>>& into);
+  uint64_t epochOf(BlockId block) const;
+  bool isForWorkers(size_t bytes) const;
   std::vector<NodeId> nearestFirst(const ChainInfo& chain, BlockId block);  // its serving members
   std::vector<NodeId> readOrder(const ChainInfo& chain, Reading what);
   // Slow stores last; now and then it probes one of them with the same read.
@@ -58,6 +71,7 @@ class StoreReader final {
   Env& env_;
   Session& session_;
   StoreCalls& calls_;
+  WorkerPool* const workers_;
   Locality locality_{session_.options().host, session_.options().zone};
   ReadLatency latency_;
   BackgroundTasks tasks_{"work with the storage daemons failed"};

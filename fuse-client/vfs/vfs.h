@@ -145,6 +145,7 @@ struct LockBlocker {
 struct ReadHow {
   bool cached = false;  // into the kernel's page cache, which pads a short reply with zeros
   int32_t tid = 0;      // of the thread that reads; 0: unknown
+  bool warms = false;   // it is meant to fill the disk cache, and waits for that
 };
 
 struct WriteHow {
@@ -259,6 +260,9 @@ struct KernelWaits {
 
 class LocalCopies;
 
+class CacheDisk;
+class WorkerPool;
+
 struct VfsOptions {
   std::vector<std::string> nameservers;  // "HOST:PORT" or "unix:/path"
   std::string host;                      // for `dfs status`
@@ -286,6 +290,9 @@ struct VfsOptions {
   std::string programVersion = {};               // as in NameServer.attach
   bool singleSession = false;          // once that has ended, every call fails with ACCESS
   LocalCopies* localCopies = nullptr;  // outlives the Vfs
+  WorkerPool* workers = nullptr;       // likewise; null: the loop computes everything
+  CacheDisk* cacheDisk = nullptr;      // likewise; null: there is no disk cache
+  uint64_t cacheBytes = kDiskCacheBytes;
 };
 
 using FileHandle = uint64_t;  // an open file; never 0

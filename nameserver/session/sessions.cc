@@ -45,7 +45,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
       pins_(table_),
       treeRequests_(queries, replicator, kj::mv(upgrade)),
       leases_(env, queries, table_, grace_, holders_, tasks_),
-      caches_(env, table_, leases_.table()),
+      caches_(env, queries, table_, leases_.table()),
       barrier_(env, queries, replicator, stamper_, leases_.table(), tasks_),
       locks_(clock_, queries, replicator, table_, grace_, holders_, pins_),
       ledger_(clock_, queries, table_, pins_),

@@ -39,6 +39,9 @@ daemons on this machine. They are created at the first mount and stopped after t
 *--zone* _NAME_
 	Prefer to read from the stores of this zone. The default is that of a store on this machine.
 
+*--cache* _DIR_, *--cache-size* _SIZE_
+	As the options *cache* and *cache_size* of *mount.dfs*(8), which take precedence.
+
 *--snapdir* _NAME_
 	Name of the hidden history directory (_.snap_); *none* disables it. See *dfs-past*(7).
 

@@ -19,7 +19,7 @@ The cluster is selected by *--root*, *--nameserver*, a path inside a mount, DFS_
 *--version*
 	Print the version and exit.
 
-All commands take the next two options, except *init*, *join*, *leave*, *node add*, *load*, *rescue*, *stats*, *bench*, *why*, *sync*, *umount*,
+All commands take the next two options, except *init*, *join*, *leave*, *node add*, *load*, *rescue*, *stats*, *bench*, *why*, *sync*, *warm*, *umount*,
 *remount*, *dev*, *config*, *help* and *version*:
 
 *--root* _DIR_
@@ -556,7 +556,8 @@ an unrestricted machine.
 # DFS STATS PATH
 
 Shows the I/O statistics of the mount that contains _PATH_, every second: kernel requests, cache hits, calls to the name server and
-to stores, bytes read and written, and the chain or server that the mount is waiting for. It contacts no server.
+to stores, bytes read and written, and the chain or server that the mount is waiting for. With a disk cache it also shows the
+bytes read from it, its size, and why it does not work, if so. It contacts no server.
 
 *-n*, *--count* _N_
 	Exit after this many lines.
@@ -1062,6 +1063,15 @@ Keeps _DIR_ a read-only copy of a directory in another cluster, which it pulls o
 
 *--json*, *-q*, *--quiet*
 	Print JSON; print only errors, and no progress.
+
+# DFS WARM PATH...
+
+Reads these files and trees into the disk cache of their mount (*cache=* in *mount.dfs*(8)), and shows a progress bar on a terminal. What is
+cached and unchanged is not fetched again. It has the caller's rights, and follows no symbolic links within a tree. It exits with 1, before
+reading anything, if they exceed *cache_size*; and with 3 if a file cannot be read or the cache has not taken everything.
+
+*-q*, *--quiet*
+	Print only errors.
 
 # DFS SYNC PATH
 

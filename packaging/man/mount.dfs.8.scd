@@ -67,6 +67,12 @@ lets a machine's first mount succeed while one is down.
 	The last quarter holds unsynced writes; the mount syncs early to stay
 	within it. Each inode that the kernel caches takes about 250 bytes beside that.
 
+*cache=*_DIR_, *cache_size=*_SIZE_
+	Keep the contents of files that were read in this directory of a local disk, up to that size (10G), also across mounts and reboots.
+	_DIR_ is absolute, and is created if needed; *none* disables the cache. Each use is checked against the stores' checksums, so reads are
+	as current as without it, and still need the cluster. Mounts may share a directory and its size. *dfs warm* fills the cache.
+	Its index and its queue of writes take up to three eighths of *mem* in addition.
+
 *recover*, *recover=*_N_, *norecover*
 	After a crash or kill of *dfs-mount*, start a new process that takes over the mount, up to _N_ times a minute (3). Working directories,
 	clean open files and locks keep working. Unsynced writes are lost: the log names their files, and their descriptors fail with EIO

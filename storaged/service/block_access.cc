@@ -3,6 +3,7 @@
 #include "common/base/checksum.h"
 #include "common/base/limits.h"
 #include "common/net/outgoing_message.h"
+#include "storaged/service/block_checksums.h"
 
 #include <algorithm>
 
@@ -373,6 +374,10 @@ kj::Promise<void> BlockAccess::update(UpdateContext context) {
 
 kj::Promise<void> BlockAccess::readSmall(ReadSmallContext context) {
   return calls_->run(readSmallAll, &parts_, context);
+}
+
+kj::Promise<void> BlockAccess::checksums(ChecksumsContext context) {
+  return calls_->run(answerChecksums, &parts_, context);
 }
 
 kj::Promise<void> BlockAccess::sync(SyncContext context) {

@@ -56,6 +56,7 @@ class BlockAccess final : public schema::StorageDaemon::Server {
   kj::Promise<void> readSmall(ReadSmallContext context) override;
   kj::Promise<void> writeSmall(WriteSmallContext context) override;
   kj::Promise<void> update(UpdateContext context) override;
+  kj::Promise<void> checksums(ChecksumsContext context) override;
 
  private:
   AccessParts& parts_;

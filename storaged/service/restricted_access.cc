@@ -93,6 +93,19 @@ kj::Promise<void> RestrictedAccess::readSmall(ReadSmallContext context) {
       [this, context]() { return inner_.readSmall(context); }, [](Errno) {});
 }
 
+kj::Promise<void> RestrictedAccess::checksums(ChecksumsContext context) {
+  auto ranges = context.getParams().getRanges();
+  if (ranges.size() > kChecksumRangesMax) return kj::READY_NOW;
+  std::vector<BlockRights::Need> needs;
+  for (auto range : ranges) {
+    auto end = uint64_t{range.getOffset()} + range.getBytes();
+    needs.push_back({BlockId(range.getBlock()), std::max<uint64_t>(end, 1)});
+  }
+  return guarded(
+      context.getParams().getAt().getSession(), kj::mv(needs),
+      [this, context]() { return inner_.checksums(context); }, [](Errno) {});
+}
+
 kj::Promise<void> RestrictedAccess::writeSmall(WriteSmallContext context) {
   static_assert(kBlockWindow <= kBlocksPerQuestionMax);
   auto writes = context.getParams().getWrites();

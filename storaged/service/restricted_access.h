@@ -24,6 +24,7 @@ class RestrictedAccess final : public schema::StorageDaemon::Server {
   kj::Promise<void> readSmall(ReadSmallContext context) override;
   kj::Promise<void> writeSmall(WriteSmallContext context) override;
   kj::Promise<void> update(UpdateContext context) override;
+  kj::Promise<void> checksums(ChecksumsContext context) override;
 
  private:
   kj::Promise<void> guarded(uint64_t session, std::vector<BlockRights::Need> needs,

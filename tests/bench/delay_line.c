@@ -1,6 +1,7 @@
-// delay_line DEVICE DEVICE MILLISECONDS: creates two TUN devices, and passes each IP packet from
-// one to the other, late by half of that round trip. It needs no netem in the kernel. The devices
-// may be moved to other network namespaces, and vanish with the process.
+// delay_line DEVICE DEVICE MILLISECONDS [MBIT]: creates two TUN devices, and passes each IP packet
+// from one to the other, late by half of that round trip, and at no more than that rate.
+// It needs no netem in the kernel. The devices may be moved to other network namespaces, and vanish
+// with the process.
 #define _GNU_SOURCE
 #include <err.h>
 #include <fcntl.h>
@@ -17,13 +18,12 @@
 
 enum { kPacketsMax = 1024, kPacketBytesMax = 65536, kSecondNs = 1000000000 };
 
-// The delay is constant, so one ring serves both directions. While it is full, the devices queue.
+// One ring for each direction. While one is full, its device queues.
 static struct Packet {
   int64_t dueNs;
-  int target;
   ssize_t size;
   char bytes[kPacketBytesMax];
-} ring[kPacketsMax];
+} rings[2][kPacketsMax];
 
 static int64_t nowNs(void) {
   struct timespec now;
@@ -40,31 +40,40 @@ static int createDevice(const char* name) {
 }
 
 int main(int argc, char** argv) {
-  if (argc != 4) errx(2, "usage: delay_line DEVICE DEVICE MILLISECONDS");
+  if (argc != 4 && argc != 5) errx(2, "usage: delay_line DEVICE DEVICE MILLISECONDS [MBIT]");
   struct pollfd ends[] = {{createDevice(argv[1]), POLLIN, 0}, {createDevice(argv[2]), POLLIN, 0}};
   int64_t oneWayNs = (int64_t)(atof(argv[3]) * 1e6 / 2);
+  double byteNs = argc == 5 ? 8e3 / atof(argv[4]) : 0;
+  uint64_t sent[] = {0, 0}, received[] = {0, 0};
+  int64_t busyUntilNs[] = {0, 0};
   prctl(PR_SET_TIMERSLACK, 1);
-  for (uint64_t sent = 0, received = 0;;) {
+  for (;;) {
     int64_t waitNs = kSecondNs;
-    for (; sent < received; ++sent) {
-      struct Packet* packet = &ring[sent % kPacketsMax];
-      int64_t leftNs = packet->dueNs - nowNs();
-      if (leftNs > 0) {
-        waitNs = leftNs;
-        break;
+    for (int i = 0; i < 2; ++i) {
+      for (; sent[i] < received[i]; ++sent[i]) {
+        struct Packet* packet = &rings[i][sent[i] % kPacketsMax];
+        int64_t leftNs = packet->dueNs - nowNs();
+        if (leftNs > 0) {
+          if (leftNs < waitNs) waitNs = leftNs;
+          break;
+        }
+        if (write(ends[1 - i].fd, packet->bytes, packet->size) < 0) warn("dropped a packet");
       }
-      if (write(packet->target, packet->bytes, packet->size) < 0) warn("dropped a packet");
+      ends[i].events = received[i] - sent[i] < kPacketsMax ? POLLIN : 0;
     }
     struct timespec wait = {waitNs / kSecondNs, waitNs % kSecondNs};
-    if (ppoll(ends, received - sent < kPacketsMax ? 2 : 0, &wait, NULL) <= 0) continue;
-    for (int i = 0; i < 2 && received - sent < kPacketsMax; ++i) {
+    if (ppoll(ends, 2, &wait, NULL) <= 0) continue;
+    for (int i = 0; i < 2; ++i) {
       if (ends[i].revents & POLLERR) errx(1, "%s was deleted", argv[1 + i]);
       if (!(ends[i].revents & POLLIN)) continue;
-      struct Packet* packet = &ring[received % kPacketsMax];
+      struct Packet* packet = &rings[i][received[i] % kPacketsMax];
       packet->size = read(ends[i].fd, packet->bytes, sizeof packet->bytes);
-      packet->dueNs = nowNs() + oneWayNs;
-      packet->target = ends[1 - i].fd;
-      if (packet->size > 0) ++received;
+      if (packet->size <= 0) continue;
+      int64_t now = nowNs();
+      if (busyUntilNs[i] < now) busyUntilNs[i] = now;
+      busyUntilNs[i] += (int64_t)(byteNs * (double)packet->size);
+      packet->dueNs = busyUntilNs[i] + oneWayNs;
+      ++received[i];
     }
   }
 }

@@ -5,7 +5,7 @@
 #   tests/bench/peers.sh compare OUT [NAME...]    run the systems in turn (all but dfsopen and fusept), and print the tables
 #   tests/bench/peers.sh bench NAME [WHAT...]     one run of one system, of these groups or rows of workload.sh; JSON lines on stdout
 #   tests/bench/peers.sh flushes NAME             count each daemon's disk flushes during 200 appends with fsync
-#   tests/bench/peers.sh delay NAME MS            remount a running system with that round trip between client and servers; 0 ends it
+#   tests/bench/peers.sh delay NAME MS [MBIT]     remount a running system with that round trip and rate between client and servers; 0 ends it
 #   tests/bench/peers.sh up|remount|pids|kill|down NAME    the single steps; `down` deletes its data
 #
 #   dfs         a secure cluster of three name servers and two stores, from DFS_BUILD or BUILD (build/release); also `dfsgroup`
@@ -126,10 +126,10 @@ can_delay() { [[ -f $home/netns && $name != dfsopen ]]; } # dfsopen uses Unix so
 link_end() { # in_net|in_client_net DEVICE ADDRESS: routes that address through the link. Some servers listen on 127.0.0.1
   "$1" sysctl -qw "net.ipv4.conf.$2.route_localnet=1" && "$1" ip link set "$2" mtu 65000 up && "$1" ip route add "$3" dev "$2"
 }
-link_up() { # MILLISECONDS
+link_up() { # MILLISECONDS [MBIT]
   gcc -O2 -o "$home/delay_line" "$here/delay_line.c" || return 1
   ip netns add "peer-$name-client" && echo "peer-$name-client" > "$home/client-netns" || return 1
-  launch link "$home/delay_line" to-client to-servers "$1"
+  launch link "$home/delay_line" to-client to-servers "$@"
   until_ok 10 in_net ip link set to-servers netns "peer-$name-client" &&
     in_client_net ip addr add $CLIENT_ADDR/32 dev to-servers &&
     in_client_net sysctl -qw net.ipv4.ip_nonlocal_bind=1 && # its loopback device stays down, but mfsmount binds to it
@@ -458,7 +458,7 @@ delay)
   can_delay || fail "is not up, or uses no network"
   unmount
   link_down
-  if [ "$3" = 0 ]; then "${name}_client"; else link_up "$3" && "${name}_client" && data_crosses to-client 1; fi ;;
+  if [ "$3" = 0 ]; then "${name}_client"; else link_up "${@:3}" && "${name}_client" && data_crosses to-client 1; fi ;;
 pids)
   all_pids link ;;
 kill)

@@ -18,6 +18,11 @@ M1-prefetched-file-unchanged	fuse-client/file/file_prefetch.cc	return file->sinc
 M2-three-seconds	fuse-client/meta/metadata_cache.h	&& clock_.bootMs() < untilMs_;	&& (BROKEN ? untilMs_ != 0 : clock_.bootMs() < untilMs_);
 M10-read-ahead-of-one-version	fuse-client/file/read_ahead.cc	if (streams.version != request.version)	if (!BROKEN && streams.version != request.version)
 M13-ahead-of-no-holder	nameserver/session/calls/listing_replies.cc	if (isBusy ||	if ((!BROKEN && isBusy) ||
+M15-only-matching-bytes	fuse-client/disk_cache/cached_reader.cc	if (found != sum) {	if (!BROKEN && found != sum) {
+M15-small-files-match-too	fuse-client/disk_cache/cached_reader.cc	one.wrong.empty()) {	BROKEN || one.wrong.empty()) {
+M8-a-listed-file-is-dropped	nameserver/session/leases/watches.cc	if (one.name.empty()) addRecordsFor(one.ino);	if (!BROKEN && one.name.empty()) addRecordsFor(one.ino);
+M8-a-changed-file-has-its-own-record	nameserver/session/leases/directory_watches.cc	if (own == directories_.end() || isExcluded(file))	if (own == directories_.end() || (!BROKEN && isExcluded(file)))
+M11-times-are-announced	nameserver/session/leases/watches.cc	if (id != by) concerned[id].push_back(time);	if (!BROKEN && id != by) concerned[id].push_back(time);
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ &&	return (BROKEN || keep.getCount() >= heard_) &&
 Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	if (chains.empty()) co_return Errno::OK;	if (BROKEN) file.contents_.endSync({}); if (BROKEN || chains.empty()) co_return Errno::OK;
 Y13-a-loss-rolls-the-file-back	fuse-client/file/flusher.cc	file.rollBack();	if (!BROKEN) file.rollBack();

@@ -16,7 +16,7 @@ class PageRaces {
       : scenario_(static_cast<Scenario>(seed % 4)),
         waitScale_(std::array{1, 0, 10}[seed / 4 % 3]),
         failsOver_(nameservers != 0),
-        cluster_(seed, shape(seed, std::max(nameservers, 1U), isCold)) {
+        cluster_(seed, shape(seed, std::max(nameservers, 1U), isCold).withDiskCacheFor(seed)) {
     if (isCold) cold_.emplace(cluster_, adminJournal_, seed);
     if (hasClasses(seed) && !isCold) admin_.emplace(cluster_, adminJournal_, seed);
   }

@@ -31,7 +31,8 @@ class ReplayRaces {
   enum Kind : uint8_t { PLAIN, SQUASHED, COLD };
 
   ReplayRaces(uint64_t seed, uint32_t nameservers, Kind kind)
-      : isSquashed_(kind == SQUASHED), cluster_(seed, shape(seed, nameservers, kind)) {
+      : isSquashed_(kind == SQUASHED),
+        cluster_(seed, shape(seed, nameservers, kind).withDiskCacheFor(seed)) {
     if (kind == COLD) cold_.emplace(cluster_, journal_, seed);
     if (hasClasses(seed) && !cold_) admin_.emplace(cluster_, journal_, seed);
   }

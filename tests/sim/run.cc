@@ -133,7 +133,7 @@ void history(SimCluster& cluster, Workload& work, Journal& journal, Faults& faul
 RunResult runPlan(uint64_t seed, const RunPlan& plan) {
   RunResult result;
   auto& shape = plan.shape;
-  SimCluster cluster(seed, shape);
+  SimCluster cluster(seed, shape.withDiskCacheFor(seed));
   if (plan.isCold) ColdAdmin::unthrottle(cluster);
   Journal journal(cluster.world.time);
   auto admin = hasClasses(seed) && !plan.isCold

@@ -12,7 +12,13 @@ constexpr uint64_t kSliceMs = 20;
 }  // namespace
 
 SimCluster::SimCluster(uint64_t seed, SimShape shape)
-    : world(seed), shape_(shape), names_(shape.nameservers), stores_(shape.stores), clients_(shape.clients) {
+    : world(seed),
+      cacheDisk(world.time, seed),
+      shape_(shape),
+      names_(shape.nameservers),
+      stores_(shape.stores),
+      clients_(shape.clients) {
+  cacheDisk.faultPercent = shape.diskCacheFaultPercent;
   if (shape.security == SecurityMode::CLOSED) {
     founding_ = {Authority::create(uuidOfBytes(newSecret()), newSecret()), {}, "admin", newToken()};
   }
@@ -288,6 +294,8 @@ void SimCluster::startClient(uint32_t i, kj::Maybe<schema::ClientState::Reader> 
   o.directIo = shape_.directIo;
   o.kernelWaits = shape_.kernelWaits;
   o.readAheadPieceBytes = shape_.readAheadPieceBytes;
+  if (shape_.diskCacheBytes != 0) o.cacheDisk = &cacheDisk;
+  o.cacheBytes = shape_.diskCacheBytes;
   if (configureClient) configureClient(i, o);
   c.vfs = newVfs(c.process->env, o);
   c.vfs->transfer().recordIn(recorder);

@@ -15,6 +15,7 @@
 #include "tests/sim/last_copy_oracle.h"
 #include "tests/sim/sim_operator.h"
 #include "tests/sim/tolerance_oracle.h"
+#include "tests/sim/world/sim_cache_disk.h"
 #include "tests/sim/world/world.h"
 
 #include <deque>
@@ -47,6 +48,15 @@ struct SimShape {
   uint64_t resumeAfterMs = ClusterOptions().resumeAfterMs;
   bool watchesLastCopies = false;  // and what failures the data survives
   uint32_t zones = 0;              // of each host in turn; 0: stores name none
+  uint64_t diskCacheBytes = 0;     // 0: none; else all clients share SimCluster::cacheDisk
+  uint32_t diskCacheFaultPercent = 0;
+
+  SimShape withDiskCacheFor(uint64_t seed) const {  // a faulty one, for three seeds in seven
+    auto shape = *this;
+    shape.diskCacheBytes = seed % 7 < 3 ? 8 << 20 : 0;
+    shape.diskCacheFaultPercent = 5;
+    return shape;
+  }
 };
 
 struct PlacedBlock {
@@ -163,6 +173,7 @@ class SimCluster {
   void expectEnds(bool on) { endsExpected_ = on; }
   std::vector<std::string> unexpectedEnds;
   SimWorld world;
+  SimCacheDisk cacheDisk;
   SimOperator commands{*this};
   LastCopyOracle lastCopies{*this};  // if the shape asks for it
   ToleranceOracle tolerance{*this};  // likewise

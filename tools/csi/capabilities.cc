@@ -12,7 +12,8 @@ namespace {
 using AccessMode = v1::VolumeCapability::AccessMode;
 
 constexpr const char* kAllowedOptions =
-    "ro rw hard soft timeo= mem= snapdir= atime noatime relatime strictatime diratime nodiratime "
+    "ro rw hard soft timeo= mem= cache= cache_size= snapdir= atime noatime relatime strictatime "
+    "diratime nodiratime "
     "parallel_direct_writes recover recover= norecover "
     "suid nosuid dev nodev exec noexec symfollow nosymfollow sync dirsync async";
 

@@ -72,7 +72,7 @@ void groupVerbs(CLI::App& app) {
   group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir"});
   group("Trash and version commands", {"trash", "log", "restore", "keep"});
   group("Quota, policy and snapshot commands", {"du", "quota", "policy", "snapshot"});
-  group("Mount commands", {"sync", "remount", "umount"});
+  group("Mount commands", {"sync", "warm", "remount", "umount"});
   group("Backup and recovery commands", {"mirror", "settings", "dump", "load", "rescue"});
   group("HTTP commands", {"serve", "token"});
   group("Development commands", {"dev"});
@@ -110,6 +110,7 @@ void addAllVerbs(Tool& tool) {
   addSnapshot(tool);
   addMirror(tool);
   addSync(tool);
+  addWarm(tool);
   addStats(tool);
   addTop(tool);
   addLimit(tool);

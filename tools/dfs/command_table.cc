@@ -104,6 +104,7 @@ constexpr CommandRow kCommands[] = {
     {"snapshot schedule", PathScope::PATH, Consent::NONE, kMayFinalize},
     {"snapshot run", PathScope::PATH, Consent::NONE, kMayFinalize},
     {"sync", PathScope::NONE},
+    {"warm", PathScope::PATH},
     {"remount", PathScope::NONE},
     {"umount", PathScope::NONE},
     {"mirror add", PathScope::PATH, Consent::NONE, kMayFinalize},

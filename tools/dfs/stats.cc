@@ -20,6 +20,7 @@ constexpr uint32_t kHeadEvery = 20;  // lines
 
 struct Sums {
   double requests = 0, memory = 0, names = 0, stores = 0, read = 0, written = 0;
+  std::optional<status::ClientCache> cache;
 
   explicit Sums(const status::Mount& all) {
     auto& client = all.client;
@@ -30,6 +31,7 @@ struct Sums {
     stores = client.stores.calls;
     read = client.stores.bytesRead;
     written = client.stores.bytesWritten;
+    cache = client.cache;
   }
 };
 
@@ -42,7 +44,14 @@ void print(const Sums& now, const Sums& before, const std::string& waits) {
   for (auto bytes : {now.read - before.read, now.written - before.written}) {
     std::cout << ' ' << std::setw(10) << sizeText(bytes);
   }
-  std::cout << (waits.empty() ? "" : "  ") << waits << std::endl;
+  if (now.cache && before.cache) {
+    for (auto bytes : {now.cache->hitBytes - before.cache->hitBytes, now.cache->bytes})
+      std::cout << ' ' << std::setw(10) << sizeText(static_cast<double>(bytes));
+  }
+  std::cout << (waits.empty() ? "" : "  ") << waits;
+  if (now.cache && !now.cache->trouble.empty())
+    std::cout << "  (disk cache: " << shown(now.cache->trouble) << ")";
+  std::cout << std::endl;
 }
 
 int run(const std::string& path, uint64_t count, bool json) {
@@ -59,8 +68,8 @@ int run(const std::string& path, uint64_t count, bool json) {
   Sums before(status::parse<status::Mount>(statisticsOf(point)));
   for (uint64_t i = 0; std::cout && (count == 0 || i < count); ++i) {
     if (i % kHeadEvery == 0) {
-      std::cout << " requests   cached metadata   stores       read    written  waits for"
-                << std::endl;
+      std::cout << " requests   cached metadata   stores       read    written"
+                << (before.cache ? "  disk hits disk cache" : "") << "  waits for" << std::endl;
     }
     sleep(1);
     auto all = status::parse<status::Mount>(statisticsOf(point));
@@ -88,7 +97,7 @@ void addStats(Tool& tool) {
                  "Print one JSON object per line, with totals since the mount started");
   verb->footer(
       "Columns: kernel requests, cache hits, calls to the name server and to stores, bytes read "
-      "and written.\n"
+      "and written.\nWith -o cache=DIR also the bytes read from that cache, and its size.\n"
       "Example:\n"
       "  dfs stats /mnt/dfs");
   tool.setAction(verb, [wanted]() { return run(wanted->path, wanted->count, wanted->json); });

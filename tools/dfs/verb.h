@@ -57,6 +57,7 @@ void addSnapshot(Tool& tool);
 void addSnapshotRun(Tool& tool, CLI::App& snapshot);
 void addMirror(Tool& tool);
 void addSync(Tool& tool);
+void addWarm(Tool& tool);
 void addStats(Tool& tool);
 void addTop(Tool& tool);
 void addLimit(Tool& tool);

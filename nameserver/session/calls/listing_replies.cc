@@ -7,6 +7,11 @@
 #include <set>
 
 namespace dfs {
+namespace {
+
+constexpr ptrdiff_t kFilesPerDirectoryWatchMin = 4;
+
+}  // namespace
 
 Errno ListingReplies::putPage(SessionId id, Rpc::ReaddirParams::Reader params,
                               Rpc::ReaddirResults::Builder to, uint32_t preferredMax) {
@@ -130,6 +135,9 @@ void ListingReplies::putEntries(SessionId id, InodeId directory,
                                 Walks& walks, Rpc::ReaddirResults::Builder to) {
   offers = offers && leases_.holder(directory) == id;
   to.setView(queries_.viewVersion());
+  auto isFile = [](const DirEntry& entry) { return entry.kind != schema::Kind::DIRECTORY; };
+  if (attrs && std::ranges::count_if(entries, isFile) >= kFilesPerDirectoryWatchMin)
+    caches_.watches().watchFilesOf(id, directory);
   auto list = to.initEntries(entries.size());
   for (unsigned i = 0; i < list.size(); ++i) {
     const auto& entry = entries[i];
@@ -142,7 +150,7 @@ void ListingReplies::putEntries(SessionId id, InodeId directory,
     auto attr = queries_.getattr(entry.ino);
     if (!attr.ok()) continue;
     grants_.describeEntry(*attr, reply.initAttr(), walks.quotas, walks.policies);
-    reply.setKeepAttr(caches_.allowAttributes(id, *attr));
+    reply.setKeepAttr(caches_.allowAttributes(id, *attr, directory));
     if (reply.getKeepAttr()) addBlockMapIfSmall(queries_, *attr, reply);
     addTargetIfShort(queries_, *attr, reply);
     if (offers && afford(walks, directory))

@@ -108,7 +108,9 @@ void SessionLifecycle::negotiate(LiveSession& session, AttachParams params) {
       std::string_view(params.getProgramVersion().cStr()).substr(0, kTextBytesMax);
   session.recoveries = params.getRecoveries();
   holders_.noteAttached(session);
-  caches_.watches().attached(session.id, params.getRemembers(), params.getDropsNames());
+  Watches::Abilities abilities{params.getDropsNames(), params.getTakesAccessTimes(),
+                               confinement ? 0 : params.getCachedMax()};
+  caches_.watches().attached(session.id, params.getRemembers(), abilities);
 }
 
 bool SessionLifecycle::delaysNames(schema::Names wanted) {

@@ -23,6 +23,26 @@ bool movesDirectory(Queries& queries, schema::Command::Reader command) {
   return r.getExchange() || (moved.ok() && moved->kind == schema::Kind::DIRECTORY);
 }
 
+InodeId directoryOfNewInode(Queries& queries, schema::Command::Reader command) {
+  // 0 if the command's outcome may be an inode that exists already.
+  if (!command.getDo().isCreate() || queries.isAnswered(fromWire(command.getRequest()))) return {};
+  auto create = command.getDo().getCreate();
+  InodeId parent(create.getParent());
+  bool mayExist = create.getReplayed() || create.getUnnamed() ||
+                  queries.getattr(InodeId(create.getIno())).ok() ||
+                  queries.lookup(parent, create.getName()).ok();
+  return mayExist ? InodeId() : parent;
+}
+
+std::vector<Watches::AccessTime> accessTimesOf(Queries& queries, const std::vector<InodeId>& inos) {
+  std::vector<Watches::AccessTime> times;
+  for (auto ino : inos) {
+    auto attr = queries.getattr(ino);
+    if (attr.ok()) times.push_back({ino, attr->atime, attr->ctime});
+  }
+  return times;
+}
+
 }  // namespace
 
 Durable CommandProposer::durabilityOf(CallOrigin caller, schema::Command::Reader command) {
@@ -60,6 +80,8 @@ Task<void> CommandProposer::run(SessionId id, CommandMessage command, Durable wh
     stamper_.stampAnew(*command);
   }
   bool moves = movesDirectory(queries_, reader);
+  auto newIn = directoryOfNewInode(queries_, reader);
+  auto accessed = traitsOf(reader.getDo()).accessed;
   auto entersQuota = quotas_.linkedAcross(reader);
   RelinkedFiles relinked;
   relinked.add(queries_, reader);
@@ -74,8 +96,13 @@ Task<void> CommandProposer::run(SessionId id, CommandMessage command, Durable wh
   if (entersQuota) leases_.startRecall(entersQuota);
   relinked.recallChanged(queries_, leases_);
   pending->outcome = kj::mv(KJ_ASSERT_NONNULL(tried.value));
-  if (creates) holders_.noteCreated(InodeId(pending->outcome->getRoot<schema::Outcome>().getIno()));
-  if (moves && pending->outcome->getRoot<schema::Outcome>().getErr() == Errno::OK) {
+  auto outcome = pending->outcome->getRoot<schema::Outcome>();
+  if (creates) holders_.noteCreated(InodeId(outcome.getIno()));
+  if (newIn && outcome.getErr() == Errno::OK)
+    pending->invalidation->created(newIn, InodeId(outcome.getIno()));
+  if (!accessed.empty())
+    pending->invalidation->accessesCommitted(accessTimesOf(queries_, accessed));
+  if (moves && outcome.getErr() == Errno::OK) {
     for (auto& [top, closure] : pending->closures)
       tasks_.add(quotas_.reopenAfterMove(top, kj::mv(closure)));
   }

@@ -205,6 +205,7 @@ bool OrderedCommands::holdsLeases(SessionId id, Rpc::Ordered::Reader one) {
     // Others may be using an inode that exists already.
     if (queries_.getattr(leased).ok() || !table.take(leased, id, one.getGrant())) return false;
     leases_.noteCreated(leased, id);
+    caches_.watches().noteNew(InodeId(what.getCreate().getParent()), leased);
   }
   return true;
 }

@@ -1,21 +1,41 @@
 #include "nameserver/session/leases/client_caches.h"
 
 namespace dfs {
+namespace {
 
-ClientCaches::ClientCaches(Env& env, SessionTable& sessions, LeaseTable& leases)
+InodeId directoryOfFile(Queries& queries, InodeId ino) {
+  auto store = queries.store();
+  KJ_IF_MAYBE(inode, store.inode(ino)) {
+    if (!inode->directory() && inode->nlink == 1) return store.firstParent(ino);
+  }
+  return {};
+}
+
+}  // namespace
+
+ClientCaches::ClientCaches(Env& env, Queries& queries, SessionTable& sessions, LeaseTable& leases)
     : env_(env),
       sessions_(sessions),
       leases_(leases),
-      watches_(env, [this](SessionId id, uint64_t count, const Watches::Drop& what) {
-        return invalidate(id, count, what);
-      }) {
+      watches_(
+          env,
+          [this](SessionId id, uint64_t count, const Watches::Drop& what) {
+            return invalidate(id, count, what);
+          },
+          [this](SessionId id, uint64_t count, const std::vector<Watches::AccessTime>& times) {
+            return announce(id, count, times);
+          },
+          [&queries](InodeId ino) { return directoryOfFile(queries, ino); }) {
   sessions.observe(*this);
 }
 
-bool ClientCaches::allowAttributes(SessionId id, const InodeAttr& attr) {
+bool ClientCaches::allowAttributes(SessionId id, const InodeAttr& attr, InodeId listedIn) {
   // A lease holder changes its file without invalidations.
   auto holder = leases_.holder(attr.ino);
-  return attr.settled && (!holder || holder == id) && watches_.mayKeep(id, attr.ino);
+  if (!attr.settled || (holder && holder != id)) return false;
+  if (attr.kind == schema::Kind::DIRECTORY || attr.nlink != 1)
+    return watches_.mayKeep(id, attr.ino);
+  return watches_.mayKeepFile(id, attr.ino, listedIn);
 }
 
 void ClientCaches::allowNames(SessionId id, InodeId directory, schema::Keep::Builder keep) {
@@ -44,6 +64,21 @@ kj::Promise<Watches::Dropped> ClientCaches::invalidate(SessionId id, uint64_t co
     done->fulfill(kj::mv(dropped));
   }));
   return kj::mv(pair.promise);
+}
+
+kj::Promise<void> ClientCaches::announce(SessionId id, uint64_t count,
+                                         const std::vector<Watches::AccessTime>& times) {
+  auto callback = sessions_.callbackOf(id);
+  if (callback == nullptr) return kj::READY_NOW;
+  auto request = callback->accessedRequest();
+  request.setCount(count);
+  auto list = request.initTimes(times.size());
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setIno(times[i].ino.value);
+    toWire(times[i].atime, list[i].initAtime());
+    toWire(times[i].ctime, list[i].initCtime());
+  }
+  return request.send().ignoreResult();
 }
 
 kj::Promise<void> ClientCaches::prepareHandover() {

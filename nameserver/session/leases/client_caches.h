@@ -3,6 +3,7 @@
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 
+#include "nameserver/meta/queries.h"
 #include "nameserver/session/base/session_table.h"
 #include "nameserver/session/leases/lease_table.h"
 #include "nameserver/session/leases/watches.h"
@@ -11,13 +12,13 @@ namespace dfs {
 
 class ClientCaches final : private SessionObserver {
  public:
-  ClientCaches(Env& env, SessionTable& sessions, LeaseTable& leases);
+  ClientCaches(Env& env, Queries& queries, SessionTable& sessions, LeaseTable& leases);
   KJ_DISALLOW_COPY(ClientCaches);
 
   Watches& watches() { return watches_; }
 
   // Both register what they allow, so it is invalidated before it changes.
-  bool allowAttributes(SessionId id, const InodeAttr& attr);
+  bool allowAttributes(SessionId id, const InodeAttr& attr, InodeId listedIn = {});
   void allowNames(SessionId id, InodeId directory, schema::Keep::Builder keep);
   // directory 0: the reply has no names. Also sets the count that every Keep needs.
 
@@ -27,6 +28,8 @@ class ClientCaches final : private SessionObserver {
  private:
   void sessionEnded(SessionId id, bool clean) override { watches_.ended(id, clean); }
   kj::Promise<Watches::Dropped> invalidate(SessionId id, uint64_t count, const Watches::Drop& what);
+  kj::Promise<void> announce(SessionId id, uint64_t count,
+                             const std::vector<Watches::AccessTime>& times);
 
   Env& env_;
   SessionTable& sessions_;

@@ -12,14 +12,17 @@ namespace dfs {
 namespace {
 
 constexpr size_t kWatchesEvicted = kWatchesMax / 16;  // at once
+constexpr size_t kCachedPerWatch = 4;                 // the others are expected to be files
 
 }  // namespace
 
 Watches::Change::~Change() noexcept(false) {
   for (auto& one : what_) {
-    auto found = watches_.changing_.find(one.ino.value);
-    if (--found->second == 0) watches_.changing_.erase(found);
-    if (reader_) watches_.accessing_.erase(watches_.accessing_.find({one.ino, reader_}));
+    if (reader_) {
+      watches_.accessing_.erase(watches_.accessing_.find({one.ino, reader_}));
+    } else if (--watches_.changing_.at(one.ino.value) == 0) {
+      watches_.changing_.erase(one.ino.value);
+    }
   }
 }
 
@@ -33,13 +36,15 @@ bool Watches::overtaken(SessionId id, uint64_t remembers) {
   return watcher != nullptr && remembers != 0 && remembers <= watcher->remembers;
 }
 
-void Watches::attached(SessionId id, uint64_t remembers, bool dropsNames) {
+void Watches::attached(SessionId id, uint64_t remembers, Abilities abilities) {
   auto& own = watchers_[id];
   if (own.get() == nullptr) own = kj::refcounted<Watcher>();
   auto& watcher = *own;
   beginAnew(id, watcher);
   watcher.remembers = remembers;
-  watcher.dropsNames = dropsNames;
+  watcher.abilities = abilities;
+  watcher.limit =
+      std::clamp(abilities.cachedMax / kCachedPerWatch, kWatchesMax, kLargeCacheWatchesMax);
   watcher.untilMs = env_.clock.bootMs() + kMemoryPeriodMs;
 }
 
@@ -84,24 +89,66 @@ void Watches::tick() {
   }
 }
 
-bool Watches::isChangingFor(SessionId id, InodeId ino) const {
-  auto found = changing_.find(ino.value);
-  return found != changing_.end() && found->second > accessing_.count({ino, id});
+Watches::Watcher* Watches::findKeeper(SessionId id, InodeId ino) {
+  auto watcher = find(id);
+  if (watcher == nullptr || !watcher->remembers || watcher->full) return nullptr;
+  if (changing_.contains(ino.value) || watcher->evicting.contains(ino.value)) return nullptr;
+  if (watcher->abilities.takesAccessTimes) return watcher;
+  for (auto i = accessing_.lower_bound({ino, {}}); i != accessing_.end() && i->first == ino; ++i) {
+    if (i->second != id) return nullptr;
+  }
+  return watcher;
 }
 
 bool Watches::mayKeep(SessionId id, InodeId ino) {
-  auto watcher = find(id);
-  if (watcher == nullptr || !watcher->remembers || watcher->full) return false;
-  if (isChangingFor(id, ino) || watcher->evicting.contains(ino.value)) return false;
-  if (!watcher->inodes.insert_or_assign(ino.value, ++uses_).second) return true;
-  told_[ino.value].push_back(id);
-  if (watcher->inodes.size() >= kWatchesMax) {
-    watcher->full = true;
-    tasks_.add(drop(id, {}));
-  } else if (watcher->inodes.size() >= kWatchesMax - kWatchesEvicted && watcher->evicting.empty()) {
-    tasks_.add(evictOldest(id));
+  auto watcher = findKeeper(id, ino);
+  if (watcher != nullptr) add(id, *watcher, ino);
+  return watcher != nullptr;
+}
+
+bool Watches::mayKeepFile(SessionId id, InodeId file, InodeId directory) {
+  auto watcher = findKeeper(id, file);
+  if (watcher == nullptr) return false;
+  directory = directories_.watchedThrough(id, file, directory);
+  // While the directory changes, the file may be one that Change::created() is about to exclude.
+  if (!directory || changing_.contains(directory.value)) {
+    add(id, *watcher, file);
+  } else if (watcher->inodes.erase(file.value) != 0) {
+    remove(id, file.value);
   }
   return true;
+}
+
+void Watches::watchFilesOf(SessionId id, InodeId directory) {
+  auto watcher = findKeeper(id, directory);
+  // An older client would need a record of each file whose access time changes.
+  if (watcher == nullptr || !watcher->abilities.takesAccessTimes) return;
+  directories_.add(id, directory);
+  if (directories_.countOf(id) >= watcher->limit) dropEverything(id, *watcher);
+}
+
+void Watches::noteNew(InodeId directory, InodeId file) {
+  if (directories_.isWatched(directory)) directories_.exclude(file);
+}
+
+void Watches::add(SessionId id, Watcher& watcher, InodeId ino) {
+  if (!watcher.inodes.insert_or_assign(ino.value, ++uses_).second) return;
+  told_[ino.value].push_back(id);
+  if (watcher.inodes.size() >= watcher.limit) {
+    dropEverything(id, watcher);
+  } else if (watcher.inodes.size() >= watcher.limit - kWatchesEvicted && watcher.evicting.empty()) {
+    tasks_.add(evictOldest(id));
+  }
+}
+
+void Watches::addRecordsFor(InodeId file) {
+  auto watchers = directories_.watchersOf(file);
+  for (auto id : watchers) add(id, *find(id), file);
+  if (!watchers.empty()) directories_.exclude(file);
+}
+
+void Watches::dropEverything(SessionId id, Watcher& watcher) {
+  if (!std::exchange(watcher.full, true)) tasks_.add(drop(id, {}));
 }
 
 Task<void> Watches::evictOldest(SessionId id) {
@@ -119,10 +166,10 @@ bool Watches::watchedBy(SessionId id, InodeId ino) {
 }
 
 bool Watches::watchedByOther(SessionId id, InodeId ino) {
+  auto isOther = [id](SessionId one) { return one != id; };
   auto found = told_.find(ino.value);
-  if (found == told_.end()) return false;
-  return std::any_of(found->second.begin(), found->second.end(),
-                     [id](SessionId one) { return one != id; });
+  if (found != told_.end() && std::ranges::any_of(found->second, isOther)) return true;
+  return std::ranges::any_of(directories_.watchersOf(ino), isOther);
 }
 
 uint64_t Watches::count(SessionId id) {
@@ -138,8 +185,15 @@ uint64_t Watches::lastDrop(SessionId id) {
 kj::Own<Watches::Change> Watches::begin(std::vector<Touched> what, SessionId by,
                                         std::vector<InodeId> forgot) {
   // First nobody may keep it any more; then those who do are counted.
-  for (auto& one : what) changing_[one.ino.value] += 1;
-  auto change = kj::heap<Change>(*this, kj::mv(what));
+  for (auto& one : what) {
+    changing_[one.ino.value] += 1;
+    if (one.name.empty()) addRecordsFor(one.ino);
+  }
+  return invalidate(kj::heap<Change>(*this, kj::mv(what)), by, forgot);
+}
+
+kj::Own<Watches::Change> Watches::invalidate(kj::Own<Change> change, SessionId by,
+                                             const std::vector<InodeId>& forgot) {
   auto own = find(by);
   if (own != nullptr) change->count_ = ++own->count;
   std::map<SessionId, Drop> concerned;
@@ -149,7 +203,9 @@ kj::Own<Watches::Change> Watches::begin(std::vector<Touched> what, SessionId by,
     bool unexpected = one.named && std::find(forgot.begin(), forgot.end(), one.ino) == forgot.end();
     for (auto id : told->second) {
       if (id == by && !unexpected) continue;
-      if (!one.name.empty() && find(id)->dropsNames) {
+      auto abilities = find(id)->abilities;
+      if (change->reader_ && abilities.takesAccessTimes) continue;
+      if (!one.name.empty() && abilities.dropsNames) {
         concerned[id].entries.push_back(one);
       } else {
         concerned[id].inos.push_back(one.ino);
@@ -165,10 +221,38 @@ kj::Own<Watches::Change> Watches::begin(std::vector<Touched> what, SessionId by,
 }
 
 kj::Own<Watches::Change> Watches::beginAccesses(std::vector<Touched> what, SessionId by) {
-  auto change = begin(kj::mv(what), by);
+  auto change = kj::heap<Change>(*this, kj::mv(what));
   change->reader_ = by;
   for (auto& one : change->what_) accessing_.emplace(one.ino, by);
-  return change;
+  return invalidate(kj::mv(change), by, {});
+}
+
+void Watches::announce(const std::vector<AccessTime>& times, SessionId by) {
+  std::map<SessionId, std::vector<AccessTime>> concerned;
+  for (auto& time : times) {
+    auto watchers = directories_.watchersOf(time.ino);
+    if (auto told = told_.find(time.ino.value); told != told_.end())
+      watchers.insert(watchers.end(), told->second.begin(), told->second.end());
+    for (auto id : watchers) {
+      if (id != by) concerned[id].push_back(time);
+    }
+  }
+  for (auto& [id, list] : concerned) {
+    auto& watcher = *find(id);
+    if (!watcher.abilities.takesAccessTimes || watcher.full) continue;
+    if (watcher.unansweredTimes >= kWatchesMax) {
+      dropEverything(id, watcher);
+      continue;
+    }
+    watcher.unansweredTimes += list.size();
+    auto answered = [who = kj::addRef(watcher), count = list.size()]() mutable {
+      who->unansweredTimes -= count;
+    };
+    // Whoever loses its connection empties its cache (M5).
+    tasks_.add(attempt(announce_(id, ++watcher.count, list))
+                   .ignoreResult()
+                   .attach(kj::defer(kj::mv(answered))));
+  }
 }
 
 uint64_t Watches::accessesApplied(SessionId by) {
@@ -201,11 +285,10 @@ Task<void> Watches::drop(SessionId id, Drop what) {
   for (auto ino : unwatched) {
     if (watcher->inodes.erase(ino.value) != 0) remove(id, ino.value);
   }
-  if (!answers && !what.isOfEverything() && !watcher->full) {
+  if (!answers && !what.isOfEverything()) {
     // It is told once more, of everything, and then nothing before it remembers something again. What else it remembers it may still
     // tell: a renewal from before this drop may have been answered after it.
-    watcher->full = true;
-    tasks_.add(drop(id, {}));
+    dropEverything(id, *watcher);
   }
   if (what.isOfEverything()) {
     forgetAll(id, *watcher);
@@ -222,6 +305,7 @@ void Watches::remove(SessionId id, uint64_t ino) {
 
 void Watches::forgetAll(SessionId id, Watcher& watcher) {
   for (auto& [ino, use] : std::exchange(watcher.inodes, {})) remove(id, ino);
+  directories_.removeAll(id);
 }
 
 }  // namespace dfs

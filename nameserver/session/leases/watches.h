@@ -5,8 +5,10 @@
 // Thread: the loop's. Owner: ClientCaches. Begins empty with each term: nothing changes before every client has attached again or can answer
 // nothing from memory any more (S5), and who attaches has forgotten all.
 // Invariants:
-//   1. While a Change of an inode lives nobody may keep what he is told of it, except the sender of a change of access times (M11).
+//   1. While a Change of an inode lives nobody may keep what he is told of it, except, if only access times change, their sender and those to whom
+//      they are announced afterwards (M11).
 //   2. Who does not answer is waited for no longer than he may answer from memory: kMemoryMs after his last renewal.
+//   3. A file that is watched through its directory gets records of its own when a Change of it begins, so before it can move (M8).
 
 #include "common/async/background_tasks.h"
 #include "common/async/task.h"
@@ -14,6 +16,7 @@
 #include "common/base/env.h"
 #include "common/base/limits.h"
 #include "common/posix/touched.h"
+#include "nameserver/session/leases/directory_watches.h"
 
 #include <kj/function.h>
 #include <kj/refcount.h>
@@ -43,6 +46,18 @@ class Watches final {
   using Dropped = std::vector<InodeId>;  // as in the answer
   using Send = kj::Function<kj::Promise<Dropped>(SessionId, uint64_t, const Drop&)>;
   // Callback.drop. Resolves when it is answered; its failure counts as silence.
+  struct AccessTime {
+    InodeId ino;
+    Time atime, ctime;
+  };
+  using Announce =
+      kj::Function<kj::Promise<void>(SessionId, uint64_t, const std::vector<AccessTime>&)>;
+  // Callback.accessed, likewise.
+  struct Abilities {  // as in NameServer.attach
+    bool dropsNames = false;
+    bool takesAccessTimes = false;
+    size_t cachedMax = 0;
+  };
 
   class Change {
    public:
@@ -53,6 +68,11 @@ class Watches final {
     // Once: nobody answers from memory of it any more.
     bool waits() const { return waits_; }
     uint64_t count() const { return count_; }  // schema::Keep.count, for who changes it
+    void accessesCommitted(const std::vector<AccessTime>& times) {
+      watches_.announce(times, reader_);
+    }
+    void created(InodeId directory, InodeId file) { watches_.noteNew(directory, file); }
+    // REQUIRES: it is a Change of that directory, and the file did not exist when it began.
 
    private:
     friend class Watches;
@@ -64,13 +84,16 @@ class Watches final {
     kj::Promise<void> forgotten_ = kj::READY_NOW;
   };
 
-  Watches(Env& env, Send send) : env_(env), send_(kj::mv(send)) {}
+  Watches(Env& env, Send send, Announce announce, DirectoryWatches::DirectoryOf directoryOf)
+      : env_(env),
+        send_(kj::mv(send)),
+        announce_(kj::mv(announce)),
+        directories_(kj::mv(directoryOf)) {}
   KJ_DISALLOW_COPY(Watches);
 
   bool overtaken(SessionId id, uint64_t remembers);
   // By a later attach of the same client.
-  void attached(SessionId id, uint64_t remembers,
-                bool dropsNames = false);  // as in NameServer.attach
+  void attached(SessionId id, uint64_t remembers, Abilities abilities);
   void renewed(SessionId id);
   void ended(SessionId id, bool clean);  // clean: it answers nothing any more
   void died(SessionId id);
@@ -80,7 +103,11 @@ class Watches final {
 
   bool mayKeep(SessionId id, InodeId ino);
   // What it is being told of the inode. True: it is watched from now on.
-  bool watchedBy(SessionId id, InodeId ino);
+  bool mayKeepFile(SessionId id, InodeId file, InodeId directory = {});
+  // The same for a file with one name, whose directory may do. directory: if the caller knows it.
+  void watchFilesOf(SessionId id, InodeId directory);  // before it is told of many
+  void noteNew(InodeId directory, InodeId file);       // nobody can have been told of it
+  bool watchedBy(SessionId id, InodeId ino);           // by a record of its own
   bool watchedByOther(SessionId id, InodeId ino);
   uint64_t count(SessionId id);
   uint64_t lastDrop(SessionId id);
@@ -88,12 +115,15 @@ class Watches final {
   kj::Own<Change> beginAccesses(std::vector<Touched> what, SessionId by);
   uint64_t accessesApplied(SessionId by);
   // The count for its reply: what that session was told meanwhile has older times, and must not be cached after it.
-  size_t size() const { return told_.size(); }
+  size_t size() const { return told_.size() + directories_.size(); }
 
  private:
   struct Watcher final : public kj::Refcounted {
     uint64_t remembers = 0;
-    bool dropsNames = false;
+    Abilities abilities;
+    size_t limit =
+        kWatchesMax;  // of inodes, and likewise of directories that stand for their files
+    size_t unansweredTimes = 0;  // that were announced to it
     bool ended = false;
     bool full = false;  // being told to forget all
     uint64_t attaches = 0;
@@ -107,7 +137,13 @@ class Watches final {
   };
 
   Watcher* find(SessionId id);
-  bool isChangingFor(SessionId id, InodeId ino) const;
+  Watcher* findKeeper(SessionId id, InodeId ino);  // null: it may not keep that now
+  void add(SessionId id, Watcher& watcher, InodeId ino);
+  void addRecordsFor(InodeId file);  // invariant 3
+  void dropEverything(SessionId id, Watcher& watcher);
+  kj::Own<Change> invalidate(kj::Own<Change> change, SessionId by,
+                             const std::vector<InodeId>& forgot);
+  void announce(const std::vector<AccessTime>& times, SessionId by);
   Task<void> drop(SessionId id, Drop what);
   Task<void> evictOldest(SessionId id);
   void beginAnew(SessionId id, Watcher& watcher);
@@ -116,10 +152,12 @@ class Watches final {
 
   Env& env_;
   Send send_;
+  Announce announce_;
+  DirectoryWatches directories_;
   uint64_t uses_ = 0;
   std::map<SessionId, kj::Own<Watcher>> watchers_;
   std::unordered_map<uint64_t, std::vector<SessionId>> told_;  // by inode
-  std::unordered_map<uint64_t, uint32_t> changing_;            // by inode: Changes
+  std::unordered_map<uint64_t, uint32_t> changing_;            // by inode: Changes, except
   std::multiset<std::pair<InodeId, SessionId>> accessing_;     // those of beginAccesses()
   BackgroundTasks tasks_{"invalidating a client's cache failed"};
 };

@@ -19,6 +19,8 @@ struct Clients {
   bool answers = true;
   size_t entries = 0;
   Watches::Dropped dropped;
+  std::map<SessionId, size_t> announced;
+  std::map<InodeId, InodeId> directories;  // of the files with one name
   Watches watches{
       process->env,
       [this](SessionId id, uint64_t, const Watches::Drop& what) -> kj::Promise<Watches::Dropped> {
@@ -28,11 +30,18 @@ struct Clients {
         auto pair = kj::newPromiseAndFulfiller<void>();
         silent.push_back(kj::mv(pair.fulfiller));
         return pair.promise.then([]() { return Watches::Dropped(); });
-      }};
+      },
+      [this](SessionId id, uint64_t,
+             const std::vector<Watches::AccessTime>& times) -> kj::Promise<void> {
+        announced[id] += times.size();
+        if (answers) return kj::READY_NOW;
+        return kj::NEVER_DONE;
+      },
+      [this](InodeId file) { return directories.contains(file) ? directories[file] : InodeId(); }};
 
   Clients() {
-    watches.attached(kFirst, 1);
-    watches.attached(kSecond, 1);
+    watches.attached(kFirst, 1, {});
+    watches.attached(kSecond, 1, {});
   }
   kj::Own<Watches::Change> change(InodeId ino, SessionId by) {
     return watches.begin({{ino, "", false}}, by);
@@ -48,7 +57,7 @@ TEST(Watches, ADirectoryStaysWatchedWhileOnlyNamesAreDropped) {
   const InodeId directory(7), other(8);
   for (bool dropsNames : {false, true}) {
     Clients c;
-    c.watches.attached(kSecond, 2, dropsNames);
+    c.watches.attached(kSecond, 2, {dropsNames});
     ASSERT_TRUE(c.watches.mayKeep(kSecond, directory) && c.watches.mayKeep(kSecond, other));
     c.waitedMs(c.watches.begin({{directory, "name"}}, kFirst));
     EXPECT_EQ(c.entries, dropsNames ? 1U : 0U);
@@ -77,6 +86,82 @@ TEST(Watches, WhoWasToldForgetsFirstAndWhoChangesItDoesSoItself) {
   EXPECT_FALSE(c.watches.mayKeep(kSecond, kFile));
   change = nullptr;
   EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+}
+
+constexpr Watches::Abilities kCurrent{.dropsNames = true, .takesAccessTimes = true};
+
+TEST(Watches, M8ADirectoryStandsForAnyNumberOfFiles) {
+  Clients c;
+  c.watches.attached(kSecond, 2, kCurrent);
+  c.directories[kFile] = kDirectory;
+  ASSERT_TRUE(c.watches.mayKeepFile(kSecond, kFile));
+  c.watches.watchFilesOf(kSecond, kDirectory);
+  ASSERT_TRUE(c.watches.mayKeepFile(kSecond, kFile));
+  for (uint64_t i = 100; i < 2 * kWatchesMax; ++i)
+    ASSERT_TRUE(c.watches.mayKeepFile(kSecond, InodeId(i), kDirectory));
+  EXPECT_EQ(c.watches.size(), 1U);
+  EXPECT_TRUE(c.told.empty());
+  EXPECT_TRUE(c.watches.watchedByOther(kFirst, kFile));
+  c.waitedMs(c.change(kFile, kFirst));
+  ASSERT_EQ(c.told.size(), 1U);
+  EXPECT_EQ(c.told[0].second, std::vector{kFile});
+  EXPECT_FALSE(c.watches.watchedByOther(kFirst, kFile));
+  EXPECT_FALSE(c.change(kFile, kFirst)->waits());
+  ASSERT_TRUE(c.watches.mayKeepFile(kSecond, kFile));
+  EXPECT_TRUE(c.change(kFile, kFirst)->waits());
+}
+
+TEST(Watches, M8WhoMovesAFileStillWatchesIt) {
+  // Also once more files have changed than are remembered.
+  Clients c;
+  c.watches.attached(kSecond, 2, kCurrent);
+  c.directories[kFile] = kDirectory;
+  c.watches.watchFilesOf(kSecond, kDirectory);
+  EXPECT_FALSE(c.change(kFile, kSecond)->waits());
+  c.directories[kFile] = InodeId(12);
+  for (uint64_t i = 0; i < 3 * DirectoryWatches::kExcludedMin; ++i)
+    c.watches.noteNew(kDirectory, InodeId(100 + i));
+  EXPECT_TRUE(c.change(kFile, kFirst)->waits());
+}
+
+TEST(Watches, M8ANewFileIsWatchedOnlyByWhoWasToldOfIt) {
+  for (bool isTold : {false, true}) {
+    Clients c;
+    c.watches.attached(kSecond, 2, kCurrent);
+    c.watches.watchFilesOf(kSecond, kDirectory);
+    auto create = c.watches.begin({{kDirectory, "name"}}, kFirst);
+    c.directories[kFile] = kDirectory;
+    if (isTold) ASSERT_TRUE(c.watches.mayKeepFile(kSecond, kFile));
+    create->created(kDirectory, kFile);
+    EXPECT_EQ(c.watches.watchedByOther(kFirst, kFile), isTold);
+  }
+}
+
+TEST(Watches, M8TooManyDirectoriesDropEverythingUnlessTheCacheIsLarge) {
+  for (size_t cachedMax : {size_t{0}, 8 * kWatchesMax}) {
+    Clients c;
+    c.watches.attached(kSecond, 2, {true, true, cachedMax});
+    for (uint64_t i = 1; i <= kWatchesMax; ++i) c.watches.watchFilesOf(kSecond, InodeId(i));
+    c.world.scope.poll();
+    EXPECT_EQ(c.told.size(), cachedMax == 0 ? 1U : 0U);
+    EXPECT_EQ(c.watches.size(), cachedMax == 0 ? 0 : kWatchesMax);
+  }
+}
+
+TEST(Watches, M11AccessTimesAreAnnouncedUntilAClientFallsBehind) {
+  Clients c;
+  c.watches.attached(kSecond, 2, kCurrent);
+  c.answers = false;
+  auto accesses = c.watches.beginAccesses({{kFile, "", false}}, kFirst);
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
+  EXPECT_FALSE(c.watches.beginAccesses({{kFile, "", false}}, kFirst)->waits());
+  std::vector<Watches::AccessTime> times(kWatchesMax / 2, {kFile, {}, {}});
+  auto count = c.watches.count(kSecond);
+  for (int i = 0; i < 4; ++i) accesses->accessesCommitted(times);
+  EXPECT_EQ(c.announced[kSecond], kWatchesMax);
+  EXPECT_GT(c.watches.count(kSecond), count);
+  ASSERT_EQ(c.told.size(), 1U);
+  EXPECT_TRUE(c.told[0].second.empty());
 }
 
 TEST(Watches, M11AccessTimesKeepOnlyOthersFromCaching) {
@@ -132,12 +217,12 @@ TEST(Watches, WhoAttachesAgainHasForgottenAll) {
   c.answers = false;
   auto change = c.change(kFile, kFirst);
   auto forgotten = change->forgotten().eagerlyEvaluate(nullptr);
-  c.watches.attached(kSecond, 2);
+  c.watches.attached(kSecond, 2, {});
   EXPECT_TRUE(forgotten.poll(c.world.scope));
   EXPECT_EQ(c.watches.size(), 0u);
   EXPECT_TRUE(c.watches.overtaken(kSecond, 1));
   EXPECT_FALSE(c.watches.overtaken(kSecond, 3));
-  c.watches.attached(kSecond, 0);
+  c.watches.attached(kSecond, 0, {});
   EXPECT_FALSE(c.watches.mayKeep(kSecond, kDirectory));
 }
 

@@ -31,6 +31,7 @@ spec:
           volumeMounts:
             - {name: kubelet, mountPath: /var/lib/kubelet, mountPropagation: Bidirectional}
             - {name: mount-notes, mountPath: /run/dfs/mounts}
+            - {name: cache, mountPath: /var/cache/dfs} # for the mount option cache=
           securityContext:
             privileged: true
       volumes:
@@ -38,3 +39,5 @@ spec:
           hostPath: {path: /var/lib/kubelet, type: Directory}
         - name: mount-notes
           hostPath: {path: /run/dfs/mounts, type: DirectoryOrCreate}
+        - name: cache
+          hostPath: {path: /var/cache/dfs, type: DirectoryOrCreate}

@@ -91,6 +91,13 @@ TEST(RestrictedHistories, StoresServeNoBlockOutsideUnderAnySession) {
     wanted.setBytes(6);
     wanted.setEpoch(small.getAt().getEpoch());
     EXPECT_EQ(s->ask(small).getContents().size(), 0u);
+    auto sums = s->head(block).checksumsRequest();
+    s->fillAt(sums.initAt(), block, session.value);
+    auto range = sums.initRanges(1)[0];
+    range.setBlock(block.value);
+    range.setBytes(6);
+    range.setEpoch(sums.getAt().getEpoch());
+    EXPECT_EQ(s->ask(sums).getResults().size(), 0u);
     auto writes = s->head(block).writeSmallRequest();
     s->fillWrite(writes.initWrites(1)[0], block, session.value);
     EXPECT_EQ(s->ask(writes).getWritten()[0].getErr(), Errno::AGAIN);

@@ -104,7 +104,7 @@ struct LeaseLayer : BaseLayer {
   }
 
   LeaseService leases{env, queries, table, grace, holders, *tasks};
-  ClientCaches caches{env, table, leases.table()};
+  ClientCaches caches{env, queries, table, leases.table()};
   LeaseBarrier barrier{env, queries, replicator, stamper, leases.table(), *tasks};
 };
 

@@ -1,0 +1,70 @@
+#pragma once
+// Ranges of blocks on the client's own disk (M15). It promises nothing about the bytes that it returns: CachedReader validates them.
+//
+// Thread: the loop's. Owner: Client.
+// Invariants:
+//   1. No failure of the disk reaches a caller, and none waits for it longer than the patience below.
+//   2. Inserts wait in a bounded queue. What does not fit is not cached.
+
+#include "common/async/background_tasks.h"
+#include "common/async/waiting.h"
+#include "common/status/mount.h"
+#include "fuse-client/disk_cache/segment_store.h"
+#include "fuse-client/remote/session.h"
+
+#include <set>
+
+namespace dfs {
+
+class DiskCache {
+ public:
+  static constexpr uint64_t kLoadPatienceMs = 3'000, kReadPatienceMs = 1'000;
+  static constexpr uint64_t kWritePatienceMs = 5'000;  // of warm() and flush()
+
+  DiskCache(Env& env, Session& session, CacheDisk& disk, uint64_t bytesMax, uint64_t memoryBytes);
+  // memoryBytes: the mount's. The index may take a quarter of that, and the queue an eighth.
+  KJ_DISALLOW_COPY(DiskCache);
+
+  void start() { tasks_.add(run()); }
+  bool isLoading() const { return isLoading_; }
+  kj::Promise<void> loaded() { return loaded_.next(); }  // REQUIRES: isLoading()
+
+  CacheDisk::Read locate(BlockRange range);  // REQUIRES: it begins at a unit
+  kj::Promise<std::vector<CacheDisk::Contents>> read(std::vector<CacheDisk::Read> reads);
+  // None if the disk is too slow; locate() then finds nothing for a while.
+  void noteHit(uint64_t bytes);
+  void insert(BlockId block, uint32_t offset, Bytes data, bool replaces);
+  // Of a miss. replaces: the cache has an outdated or damaged copy.
+
+  Task<void> warm();   // before a read whose bytes must be cached: waits for room in the queue
+  Task<void> flush();  // before the end
+  status::ClientCache statistics();
+
+ private:
+  Task<void> run();
+  Task<void> load();
+  Task<void> serve();
+  Task<std::vector<CacheDisk::Contents>> readTimed(std::vector<CacheDisk::Read> reads);
+  bool isSlow() const;
+  kj::Promise<void> after(uint64_t ms);
+  void recountQueue();
+
+  Env& env_;
+  Session& session_;
+  CacheDisk& disk_;
+  const uint64_t bytesMax_, queuedBytesMax_;
+  disk_cache::CacheIndex index_;
+  disk_cache::SegmentStore store_;
+
+  bool isLoading_ = true, isLoaded_ = false, isFlushing_ = false;
+  std::string trouble_;
+  std::deque<disk_cache::Fetched> queue_;
+  uint64_t queuedBytes_ = 0;  // with those that are being written
+  uint64_t hitBytes_ = 0, missBytes_ = 0, droppedBytes_ = 0;
+  uint64_t warmUntilMs_ = 0, slowUntilMs_ = 0;
+  std::multiset<uint64_t> readsBeganMs_;
+  Signal loaded_, queued_, batchFull_, written_, flushed_;
+  BackgroundTasks tasks_{"the disk cache has failed"};
+};
+
+}  // namespace dfs

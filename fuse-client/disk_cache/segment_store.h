@@ -1,0 +1,71 @@
+#pragma once
+// Changes the files of a disk cache: loads their records, appends to one segment, and evicts whole ones.
+//
+// Thread: the loop's. Owner: DiskCache, which runs one of the coroutines at a time. They throw with a sentence if the disk fails.
+// Invariant: a segment is created, then the directory is listed and made to fit, and only then is the segment written. So mounts that
+// share the directory stay within the size together, without a lock.
+
+#include "common/async/task.h"
+#include "fuse-client/disk_cache/admission_policy.h"
+
+#include <deque>
+
+namespace dfs::disk_cache {
+
+struct Limits {
+  uint64_t bytes;  // on the disk
+  size_t extents;  // in memory
+};
+
+struct Fetched {
+  BlockRange range;
+  kj::Array<kj::byte> data;
+  bool isForced;  // past the AdmissionPolicy
+};
+
+class SegmentStore {
+ public:
+  SegmentStore(Env& env, CacheDisk& disk, CacheIndex& index, Limits limits);
+  KJ_DISALLOW_COPY(SegmentStore);
+
+  Task<void> load(Uuid cluster);  // before all else; it may be repeated after a failure
+  Task<void> writeSome(std::deque<Fetched>& queue);  // takes them from its front
+  Task<void> makeRoom();  // as other programs fill the disk, and other mounts the directory
+  Task<void> saveUseTimes();
+
+  AdmissionPolicy& admission() { return admission_; }
+  uint64_t refusedBytes() const { return refusedBytes_; }
+  uint64_t evictedBytes() const { return evictedBytes_; }
+  uint32_t nowSec() const { return static_cast<uint32_t>(env_.clock.wallTime().sec); }
+
+ private:
+  struct Batch {
+    std::vector<CacheDisk::Write> writes;
+    std::vector<Record> records;
+  };
+
+  Task<void> loadRecords(std::vector<Segment*> segments);
+  void takeRecords(Segment& segment, Bytes records);
+  void followListing(const std::vector<std::string>& files);
+  Task<void> openSegment();
+  bool admits(Fetched& fetched);
+  Batch fillBatch(std::deque<Fetched>& queue);
+  CacheDisk::Write encode(uint32_t first, const std::vector<Record>& records) const;
+  Segment* victim();
+  bool fits(uint64_t moreBytes) const;
+
+  Env& env_;
+  CacheDisk& disk_;
+  CacheIndex& index_;
+  const Limits limits_;
+  const uint32_t segmentBytes_;
+  AdmissionPolicy admission_;
+  Uuid cluster_;
+  Segment* open_ = nullptr;
+  std::string unfinished_;  // an earlier mount's last segment, which this one may continue
+  uint64_t lastSequence_ = 0;
+  int64_t spareBytes_ = 0;  // free on the disk beyond its reserve, once open_ is full
+  uint64_t refusedBytes_ = 0, evictedBytes_ = 0;
+};
+
+}  // namespace dfs::disk_cache

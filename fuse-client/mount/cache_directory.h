@@ -1,0 +1,37 @@
+#pragma once
+// The disk cache's files on this machine: in DIR/dfs-cache-UID, which only that user may enter.
+//
+// Thread: the loop's. Each call is a job on threads of its own, which opens and checks the directory anew. So nothing is kept open, and
+// a disk that hangs holds up only those threads. Owner: Mount.
+
+#include "fuse-client/vfs/cache_disk.h"
+
+#include <memory>
+#include <string>
+
+namespace dfs {
+
+class CacheDirectory final : public CacheDisk {
+ public:
+  explicit CacheDirectory(std::string parent);  // absolute
+  ~CacheDirectory() noexcept(false) override;   // abandons threads that hang
+  KJ_DISALLOW_COPY(CacheDirectory);
+
+  kj::Promise<Listing> list() override;
+  kj::Promise<void> create(std::string file) override;
+  kj::Promise<void> remove(std::string file) override;
+  kj::Promise<Errno> rename(std::string from, std::string to) override;
+  kj::Promise<Errno> write(std::string file, std::vector<Write> writes) override;
+  kj::Promise<std::vector<Contents>> read(std::vector<Read> reads) override;
+
+  bool hangs() const;  // a job has not ended for a second
+
+ private:
+  struct Threads;
+  template <typename Job> auto run(Job job);
+
+  const std::string parent_;
+  std::unique_ptr<Threads> threads_;
+};
+
+}  // namespace dfs
