@@ -2,12 +2,12 @@
 # Counts the serial round trips of common operations, on a fresh cluster whose daemons are reached through relay.py.
 """round-trips.py [BUILD [WORKLOAD...]]
 
-One name server, two stores, two replicas, two mounts. Each workload runs without delay and with 20 ms for each round trip;
+A secure group of three name servers, two stores, two replicas, two mounts. Each workload runs without delay and with 20 ms for each round trip;
 the difference, divided by 20 ms and by the number of operations, is printed. Needs root and the ports 7601 to 7615.
 The workload `streaming` prints MiB/s instead, without delay and with 2 ms; medians of three.
 
-The workloads of `everyday` are whole commands: du, find, tar_c, git_status, rm_rf and python_imports. Each runs on a new mount of a secure
-group of three name servers, with the delay between all processes, and prints its total of round trips and RPCs. Their tree has the first
+The workloads of `everyday` are whole commands: du, find, tar_c, git_status, rm_rf and python_imports. Each runs on a new mount, which
+is the only one, and prints its total of round trips and RPCs. Their tree has the first
 BENCH_TREE (5000) files of /usr/include. python_imports needs sympy, networkx, flask and requests in the Python that runs this script.
 """
 import contextlib
@@ -389,7 +389,7 @@ def await_voters(count):
         time.sleep(0.2)
 
 
-def start_cluster(stack, secure_group):
+def start_cluster(stack, mounts):
     def start(*command):
         process = stack.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL))
         stack.callback(process.terminate)
@@ -402,15 +402,14 @@ def start_cluster(stack, secure_group):
     set_delay(0)
     start(sys.executable, f'{HERE}/relay.py', f'{WORK}/delay', *(f'760{number}:761{number}' for number in range(1, 6)))
     daemon('nameserver/dfs-nameserver', 1, '--create', '--replicas', '2', '--nodes-expected', '2', '--http', '127.0.0.1:0',
-           *['--closed'] * secure_group)
-    if secure_group:
-        await_voters(1)  # and with that the key, which the others need
-        for number in 4, 5:
-            daemon('nameserver/dfs-nameserver', number, '--join', '127.0.0.1:7601', '--id', f'name{number}', '--http', '127.0.0.1:0')
-        await_voters(3)
+           '--closed')
+    await_voters(1)  # and with that the key, which the others need
+    for number in 4, 5:
+        daemon('nameserver/dfs-nameserver', number, '--join', '127.0.0.1:7601', '--id', f'name{number}', '--http', '127.0.0.1:0')
+    await_voters(3)
     for number in 2, 3:
         daemon('storaged/dfs-storaged', number, '--nameserver', '127.0.0.1:7601', '--name', f'store{number}')
-    for path in [f'{WORK}/mount1', f'{WORK}/mount2'][:1 if secure_group else 2]:
+    for path in [f'{WORK}/mount1', f'{WORK}/mount2'][:mounts]:
         os.mkdir(path)
         mount(path)
         stack.callback(run, f'{BUILD}/tools/dfs', 'umount', path)
@@ -427,6 +426,6 @@ for report, names in ((report_each, [name for name in CHOSEN if name in (*WORKLO
                       (report_everyday, [name for name in EVERYDAY if name in CHOSEN or 'everyday' in CHOSEN])):
     if names:
         with tempfile.TemporaryDirectory(prefix='dfs-bench.') as WORK, contextlib.ExitStack() as cluster:
-            start_cluster(cluster, secure_group=report is report_everyday)
+            start_cluster(cluster, mounts=1 if report is report_everyday else 2)
             for name in names:
                 report(name)
