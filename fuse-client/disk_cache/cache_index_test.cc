@@ -1,5 +1,6 @@
 #include "fuse-client/disk_cache/cache_index.h"
 
+#include "common/base/limits.h"
 #include "tests/sim/world/sim_random.h"
 
 #include <gtest/gtest.h>
