@@ -31,7 +31,8 @@ struct ClientCache {
   uint64_t bytes = 0, bytesMax = 0;
   uint64_t hitBytes = 0, missBytes = 0;
   uint64_t queuedBytes = 0;   // of the misses: not written yet
-  uint64_t skippedBytes = 0;  // likewise: not cached, because it was full or its disk fell behind
+  uint64_t skippedBytes =
+      0;  // likewise: it was full, its disk fell behind, or no store validated it
   uint64_t evictedBytes = 0;
   std::string trouble;
 };

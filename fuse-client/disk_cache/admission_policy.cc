@@ -2,8 +2,6 @@
 
 #include "common/base/checksum.h"
 
-#include <utility>
-
 namespace dfs::disk_cache {
 namespace {
 
@@ -16,9 +14,11 @@ bool AdmissionPolicy::admits(BlockRange range, const Segment& victim, uint64_t n
                              uint32_t nowSec) {
   misses_.resize(missesMax_);
   auto key = checksum(kj::arrayPtr(&range.block.value, 1).asBytes(), range.offset);
-  auto previous = std::exchange(misses_[key % misses_.size()], {key, now});
+  auto& miss = misses_[key % misses_.size()];
+  auto previous = miss.key == key ? miss : Miss();
+  miss = {key, now, previous.at};
   missBytes_ += range.bytes;
-  if (previous.key == key && previous.at > victim.lastUse) return true;
+  if (previous.before > victim.lastUse) return true;
   if (victim.lastUse == 0 && missBytes_ > hitBytes_ * kMissesPerHitMax) return true;
   return int64_t{nowSec} - victim.usedSec > kIdleSec;
 }

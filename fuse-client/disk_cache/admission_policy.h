@@ -1,7 +1,7 @@
 #pragma once
 // Whether a full cache takes a range that has missed, at the cost of its least recently used segment. Taking everything would leave
-// nothing to hit in repeated scans of more than the cache holds. So a range must have missed twice since that segment was last used
-// (as in LIRS, Jiang and Zhang 2002), unless the segment is idle anyway.
+// nothing to hit in repeated scans of more than the cache holds. So a range must have missed three times since that segment was last used,
+// unless the segment is idle anyway. Twice, as in LIRS (Jiang and Zhang 2002), also happens between two passes in random order.
 //
 // Thread: the loop's. Owner: SegmentStore. Nothing but speed depends on it.
 
@@ -24,7 +24,7 @@ class AdmissionPolicy {
  private:
   struct Miss {
     uint64_t key = 0;
-    uint64_t at = 0;
+    uint64_t at = 0, before = 0;  // its last two
   };
 
   const size_t missesMax_;

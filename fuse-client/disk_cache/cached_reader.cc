@@ -35,6 +35,11 @@ Task<CachedReader::Data> CachedReader::fetch(BlockRange range, uint64_t viewMin,
   co_return kj::mv(data);
 }
 
+kj::Promise<CachedReader::Data> CachedReader::bypass(BlockRange range, uint64_t viewMin) {
+  cache_.noteBypass(range.bytes);
+  return stores_.read(range.block, range.offset, range.bytes, viewMin);
+}
+
 Task<std::vector<CachedReader::Validated>> CachedReader::validate(
     std::vector<BlockRange> ranges, std::vector<CacheDisk::Read> reads, uint64_t viewMin) {
   std::vector<Validated> all(ranges.size());
@@ -59,8 +64,7 @@ Task<CachedReader::Data> CachedReader::readRange(BlockRange range, uint64_t view
   auto validated = co_await validate(aligned, kj::mv(reads), viewMin);
   auto data = kj::mv(validated[0].data);
   auto wrong = kj::mv(validated[0].wrong);
-  if (data == nullptr)
-    co_return co_await stores_.read(range.block, range.offset, range.bytes, viewMin);
+  if (data == nullptr) co_return co_await bypass(range, viewMin);
   if (!wrong.empty() && wrong[0].bytes >= std::min(aligned[0].bytes, kReadBytesMax + 1))
     co_return co_await fetch(range, viewMin, true);
 
@@ -71,8 +75,7 @@ Task<CachedReader::Data> CachedReader::readRange(BlockRange range, uint64_t view
   for (size_t i = 0; i < wrong.size(); ++i) {
     auto part = co_await kj::mv(fetches[i]);
     // Only a read of the whole range tells what an error or a short block means for it.
-    if (!part.ok() || part->size() != wrong[i].bytes)
-      co_return co_await stores_.read(range.block, range.offset, range.bytes, viewMin);
+    if (!part.ok() || part->size() != wrong[i].bytes) co_return co_await bypass(range, viewMin);
     std::ranges::copy(*part, &data[wrong[i].offset - aligned[0].offset]);
     hitBytes -= std::min(hitBytes, wrong[i].bytes);
   }

@@ -37,6 +37,7 @@ class CachedReader final : public BlockSource {
   Task<std::vector<Validated>> validate(std::vector<BlockRange> ranges,
                                         std::vector<CacheDisk::Read> reads, uint64_t viewMin);
   Task<Data> fetch(BlockRange range, uint64_t viewMin, bool replaces);
+  kj::Promise<Data> bypass(BlockRange range, uint64_t viewMin);
 
   StoreReader& stores_;
   DiskCache& cache_;

@@ -72,6 +72,11 @@ void DiskCache::noteHit(uint64_t bytes) {
   store_.admission().noteHit(bytes);
 }
 
+void DiskCache::noteBypass(uint64_t bytes) {
+  missBytes_ += bytes;
+  droppedBytes_ += bytes;
+}
+
 // --- writing ---
 
 void DiskCache::insert(BlockId block, uint32_t offset, Bytes data, bool replaces) {

@@ -33,6 +33,7 @@ class DiskCache {
   kj::Promise<std::vector<CacheDisk::Contents>> read(std::vector<CacheDisk::Read> reads);
   // None if the disk is too slow; locate() then finds nothing for a while.
   void noteHit(uint64_t bytes);
+  void noteBypass(uint64_t bytes);  // a miss of what may be cached, but could not be validated
   void insert(BlockId block, uint32_t offset, Bytes data, bool replaces);
   // Of a miss. replaces: the cache has an outdated or damaged copy.
 

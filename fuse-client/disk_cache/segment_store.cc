@@ -136,6 +136,7 @@ Task<void> SegmentStore::makeRoom() {
   auto needed = std::min(listing.space.totalBytes / kReserveShare, kReserveBytesMax);
   if (open_ != nullptr) needed += open_->name.capacity - open_->dataBytes();
   spareBytes_ = static_cast<int64_t>(listing.space.freeBytes) - static_cast<int64_t>(needed);
+  if (listing.space.totalBytes == 0) spareBytes_ = INT64_MAX / 2;  // as ramfs, it does not tell
   while (!fits(0)) {
     auto* segment = victim();
     bool isLast = segment == nullptr;

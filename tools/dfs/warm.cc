@@ -11,9 +11,8 @@
 #include "tools/transfer/cache_warmer.h"
 #include "tools/transfer/progress.h"
 
-#include <sys/stat.h>
-
 #include <cstring>
+#include <filesystem>
 #include <iostream>
 #include <memory>
 
@@ -22,7 +21,7 @@ namespace {
 
 constexpr uint32_t kDrawMs = 200;
 constexpr uint32_t kWrittenMs = 30'000;
-constexpr int kPassesMax = 3;
+constexpr int kPassesMax = 5;
 
 std::string size(uint64_t bytes) {
   return sizeText(static_cast<double>(bytes));
@@ -31,9 +30,10 @@ std::string size(uint64_t bytes) {
 std::string mountOfAll(const std::vector<std::string>& paths) {
   std::string point;
   for (const auto& path : paths) {
-    auto mount = dfsMountHolding(placeOf(path));
-    struct stat status {};
-    if (stat(path.c_str(), &status) != 0) failOnPath(path, errno);
+    std::error_code error;
+    auto target = std::filesystem::canonical(path, error);
+    if (error) failOnPath(path, error.value());
+    auto mount = dfsMountHolding(placeOf(target));
     if (!point.empty() && point != KJ_ASSERT_NONNULL(mount).point)
       failCommand(kExitUsage, "these paths are in different mounts; warm each by itself");
     point = KJ_ASSERT_NONNULL(mount).point;
@@ -61,12 +61,12 @@ void readWithProgress(CacheWarmer& warmer, bool isShown) {
   }
 }
 
-std::string shortfall(const status::ClientCache& before, const status::ClientCache& after,
-                      uint64_t bytes) {
+std::string shortfall(const status::ClientCache& before, const status::ClientCache& after) {
+  // Of one pass. Whatever it has evicted may be a part of these files.
   if (!after.trouble.empty()) return after.trouble;
   if (after.skippedBytes > before.skippedBytes || after.queuedBytes > 0)
-    return "its disk does not keep up";
-  if (after.evictedBytes > before.evictedBytes && after.bytes < bytes)
+    return "its disk does not keep up, or stores run an older version; see `dfs upgrade status`";
+  if (after.evictedBytes > before.evictedBytes && after.missBytes > before.missBytes)
     return "it holds only " + size(after.bytes) +
            "; raise cache_size, or mem for many small files, or free space on its disk";
   return "";
@@ -85,12 +85,11 @@ int run(const std::vector<std::string>& paths, bool isQuiet) {
     }
     readWithProgress(warmer, !isQuiet && terminalColumns() > 0);
     pollUntil(kWrittenMs, [&]() { return (after = cacheOf(point)).queuedBytes == 0; });
-    // Another pass fetches only what was skipped.
-    if (after.skippedBytes > before.skippedBytes && after.trouble.empty() && pass < kPassesMax)
-      continue;
+    auto why = shortfall(before, after);
+    // Another pass fetches only what is missing.
+    if (!why.empty() && after.trouble.empty() && pass < kPassesMax) continue;
     for (const auto& [path, reason] : warmer.failures())
       std::cerr << "dfs: " << shown(path) << ": " << strerror(reason) << "\n";
-    auto why = shortfall(before, after, warmer.bytes());
     if (!why.empty()) std::cerr << "dfs: the cache lacks some of it: " << shown(why) << "\n";
     if (!why.empty() || !warmer.failures().empty()) return kExitPartial;
     if (!isQuiet) {

@@ -61,9 +61,28 @@ ends_with 0 "100%" answering "" "$DFS" warm "$A/set"
 ends_with 0 "fetched 0" "$DFS" warm "$A/set"
 fetches_at_most 200000
 
+say "dfs warm succeeds only if all stays cached"
+ln -s "$M1/set" "$A/link"
+ends_with 1 "no disk cache" "$DFS" warm "$A/link"
+for tree in x y z; do
+  mkdir "$ROOT/$tree"
+  for i in $(seq 60); do head -c 300k /dev/urandom > "$ROOT/$tree/$i"; done
+  cp -r "$ROOT/$tree" "$M1"
+done
+"$DFS" umount "$A" > /dev/null
+mv "$DISK/cache" "$DISK/kept"
+mount_anew "$A" 42M
+for i in $(seq 60); do cat "$A/x/$i" "$A/y/$i"; done > /dev/null
+ends_with 0 "of 120 files" "$DFS" warm "$A/x" "$A/z"
+mount_anew "$A" 42M
+is_equal x && is_equal z
+[ "$(statistic cache.missBytes)" = 0 ] || fail "$(statistic cache.missBytes) bytes were not warm"
+"$DFS" umount "$A" > /dev/null
+rm -r "$DISK/cache"
+mv "$DISK/kept" "$DISK/cache"
+
 say "client.toml names it"
 printf 'cache = "%s"\ncache_size = "64M"\n' "$DISK/cache" > "$ROOT/client.toml"
-"$DFS" umount "$A" > /dev/null
 "${MOUNT[@]/#\/dev\/null/$ROOT/client.toml}" "$A"
 is_equal set
 [ "$(statistic cache.hitBytes)" -ge 20000000 ] || fail "the cache of client.toml has no hits"

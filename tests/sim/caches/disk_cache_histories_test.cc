@@ -152,14 +152,23 @@ TEST(DiskCacheHistories, M15RepeatedScansOfTwiceItsSizeKeepHitting) {
   }
 }
 
+TEST(DiskCacheHistories, M15ShuffledScansOfLargeFilesKeepHitting) {
+  CachedFiles h(16 * kMiB);
+  auto files = h.makeFiles(32, kMiB);
+  h.fetchedFor(files);
+  for (int pass = 0; pass < 4; ++pass) {
+    for (size_t i = 1; i < files.size(); ++i) std::swap(files[i], files[h.random.below(i + 1)]);
+    EXPECT_LE(h.fetchedFor(files), 32 * kMiB * 6 / 10) << pass;
+  }
+}
+
 TEST(DiskCacheHistories, M15AFullCacheMovesOnToOtherData) {
   CachedFiles h(8 * kMiB);
   auto old = h.makeFiles(10, kMiB);
   std::vector<std::vector<InodeId>> sets{h.makeFiles(4, kMiB), h.makeFiles(4, kMiB)};
   auto isCached = [&h](auto& files) { return h.fetchedFor(files) < kMiB / 10; };
   h.fetchedFor(old);
-  h.fetchedFor(sets[0]);
-  EXPECT_FALSE(isCached(sets[0]));  // one scan replaces nothing, but this second one does
+  for (int pass = 0; pass < 3; ++pass) EXPECT_FALSE(isCached(sets[0]));
   EXPECT_TRUE(isCached(sets[0]));
   h.fetchedFor(sets[1], {.warms = true});
   EXPECT_TRUE(isCached(sets[1]));
