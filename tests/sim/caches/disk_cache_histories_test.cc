@@ -118,6 +118,15 @@ TEST(DiskCacheHistories, M15OnlyChangedUnitsAreFetchedAndOnlyOnce) {
   EXPECT_EQ(h.fetchedFor(files), sums);
 }
 
+TEST(DiskCacheHistories, M15PrefetchedSmallFilesAreValidatedToo) {
+  CachedFiles h;
+  auto files = h.makeFiles(40, 5'000);
+  h.fetchedFor(files);
+  for (auto ino : files) h.overwrite(ino, 4'500, 100);
+  for (uint32_t client : {0, 1}) remountCleanly(h, client);
+  EXPECT_LE(h.fetchedFor(files), 40U * 1'000);
+}
+
 TEST(DiskCacheHistories, M15ColdBlocksAreValidatedByTheirManifests) {
   auto shape = StripeHistory::shapeWith(4);
   shape.blockBytes = kBlockBytes;
@@ -142,10 +151,10 @@ TEST(DiskCacheHistories, M15RepeatedScansOfTwiceItsSizeKeepHitting) {
   for (bool remounts : {false, true}) {
     CachedFiles h(16 * kMiB);
     auto files = h.makeFiles(128, kMiB / 4);
-    h.fetchedFor(files);
+    auto first = h.fetchedFor(files);  // a new mount also prefetches some in vain (M14)
     for (int pass = 0; pass < 3; ++pass) {
       if (remounts) remountCleanly(h, 1);
-      EXPECT_LE(h.fetchedFor(files), 32 * kMiB * 6 / 10) << remounts << pass;
+      EXPECT_LE(h.fetchedFor(files), (remounts ? first : 32 * kMiB) * 6 / 10) << remounts << pass;
     }
     EXPECT_LE(h.cacheDisk.peakBytes, 16 * kMiB);
     EXPECT_LE(h.cacheDisk.bytesWritten, 24 * kMiB);
