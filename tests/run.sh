@@ -116,7 +116,7 @@ run_threads() {
   # Without address randomisation: newer kernels use more of it than clang 14's runtime allows.
   part='unit tests' check "tsan dfs_common_test" timeout 600 setarch -R build/tsan/common/dfs_common_test --gtest_brief=1 --gtest_repeat=10 \
     '--gtest_filter=*BulkTransfers.*:WorkerPool*'
-  part='unit tests' check "tsan dfs_fuse_tests_test" timeout 600 setarch -R "$(program_path tsan dfs_fuse_tests_test)" --gtest_brief=1 \
+  part='unit tests' check "tsan dfs_fuse_tests_test" timeout 600 setarch -R build/tsan/tests/dfs_fuse_tests_test --gtest_brief=1 \
     --gtest_repeat=10 '--gtest_filter=MountThreads.*'
 }
 

@@ -69,7 +69,7 @@ lets a machine's first mount succeed while one is down.
 
 *cache=*_DIR_, *cache_size=*_SIZE_
 	Keep the contents of files that were read in this directory of a local disk, up to that size (10G), also across mounts and reboots.
-	_DIR_ is absolute, and is created if needed; *none* disables the cache. Each use is checked against the stores' checksums, so reads are
+	_DIR_ is absolute, and is created if needed; "none" disables the cache. Each use is checked against the stores' checksums, so reads are
 	as current as without it, and still need the cluster. Mounts may share a directory and its size. *dfs warm* fills the cache.
 	Its index and its queue of writes take up to three eighths of *mem* in addition.
 

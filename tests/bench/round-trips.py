@@ -2,8 +2,8 @@
 # Counts the serial round trips of common operations, on a fresh cluster whose daemons are reached through relay.py.
 """round-trips.py [BUILD [WORKLOAD...]]
 
-A secure group of three name servers, two stores, two replicas, two mounts. Each workload runs without delay and with 20 ms for each round trip;
-the difference, divided by 20 ms and by the number of operations, is printed. Needs root and the ports 7601 to 7615.
+A secure group of three name servers, two stores, two replicas, two mounts. Each workload runs without delay and with 20 ms for each round
+trip; the difference, divided by 20 ms and by the number of operations, is printed. Needs root and the ports 7601 to 7615.
 The workload `streaming` prints MiB/s instead, without delay and with 2 ms; medians of three.
 
 The workloads of `everyday` are whole commands: du, find, tar_c, git_status, rm_rf and python_imports. Each runs on a new mount, which

@@ -163,6 +163,7 @@ cp "$DFS_MOUNT" "$ROOT/dfs-mount"
 install -d -o 65534 "$ROOT/n"
 nobody() { as_uid 65534 env HOME=/nonexistent "$@"; }
 extra_cleanup() { rm -rf /tmp/dfs-log-65534; }
+lock_fuse_device
 got=$(code nobody "$ROOT/dfs-mount" "$ROOT/n" --nameserver "$ns")
 if nobody test -w /dev/fuse; then
   [ "$got" = 0 ] || fail "without a home: $(cat "$ROOT/err")"

@@ -4,6 +4,7 @@
 . "$(dirname "$0")/lib.sh"
 user=dfs-tester-$$
 home=$ROOT/home
+lock_fuse_device
 mode=$(stat -c %a /dev/fuse)
 extra_cleanup() {
   chmod "$mode" /dev/fuse

@@ -156,6 +156,7 @@ as_uid() { # UID COMMAND...: with a client key of that user's own, if the cluste
   fi
   DFS_KEYS=$keys setpriv --reuid "$1" --regid "$1" --clear-groups "${@:2}"
 }
+lock_fuse_device() { exec 8> /run/lock/dfs-test-fuse && flock 8; } # for the rest of a script that changes or needs its mode
 status_token() { cat "$DFS_KEYS"/*/status-token 2> /dev/null || true; } # empty for an open cluster
 status_page() { # CURL-ARGUMENT...: with that token
   local token

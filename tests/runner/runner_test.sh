@@ -31,7 +31,7 @@ stub "$work/bin/unshare" 'exec "${@:2}"'
 stub "$work/bin/cmake" '[ ! -e "$work/broken" ]'
 for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,runner/{runner,rebuild,version}_test}.sh \
   tests/cluster/{10-both,heavy,new,rare}.sh build/{asan,release}/tests/dfs_sim_{,cold_}test build/asan/dfs_a_test \
-  build/tsan/common/dfs_common_test; do
+  build/tsan/{common/dfs_common_test,tests/dfs_fuse_tests_test}; do
   stub "$path"
 done
 stub tests/cluster/http/guide.sh '# runs README.md'

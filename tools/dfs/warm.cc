@@ -68,7 +68,8 @@ std::string shortfall(const status::ClientCache& before, const status::ClientCac
     return "its disk does not keep up, or stores run an older version; see `dfs upgrade status`";
   if (after.evictedBytes > before.evictedBytes && after.missBytes > before.missBytes)
     return "it holds only " + size(after.bytes) +
-           "; raise cache_size, or mem for many small files, or free space on its disk";
+           ", with other data; empty the cache by removing its directory, raise cache_size (or "
+           "mem, for many small files), or free space on its disk";
   return "";
 }
 

@@ -77,7 +77,7 @@ kj::Own<Watches::Change> CommandPipeline::invalidate(SessionId id,
     return caches_.watches().beginAccesses(kj::mv(touched), id);
   std::vector<InodeId> forgot;
   for (auto ino : params.getForgot()) forgot.emplace_back(ino);
-  return caches_.watches().begin(kj::mv(touched), id, kj::mv(forgot));
+  return caches_.watches().begin(kj::mv(touched), id, forgot);
 }
 
 InodeId CommandPipeline::createdButLeasedToOther(SessionId id, schema::Command::Reader command,

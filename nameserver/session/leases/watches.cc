@@ -183,7 +183,7 @@ uint64_t Watches::lastDrop(SessionId id) {
 }
 
 kj::Own<Watches::Change> Watches::begin(std::vector<Touched> what, SessionId by,
-                                        std::vector<InodeId> forgot) {
+                                        const std::vector<InodeId>& forgot) {
   // First nobody may keep it any more; then those who do are counted.
   for (auto& one : what) {
     changing_[one.ino.value] += 1;

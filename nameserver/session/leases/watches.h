@@ -111,7 +111,8 @@ class Watches final {
   bool watchedByOther(SessionId id, InodeId ino);
   uint64_t count(SessionId id);
   uint64_t lastDrop(SessionId id);
-  kj::Own<Change> begin(std::vector<Touched> what, SessionId by, std::vector<InodeId> forgot = {});
+  kj::Own<Change> begin(std::vector<Touched> what, SessionId by,
+                        const std::vector<InodeId>& forgot = {});
   kj::Own<Change> beginAccesses(std::vector<Touched> what, SessionId by);
   uint64_t accessesApplied(SessionId by);
   // The count for its reply: what that session was told meanwhile has older times, and must not be cached after it.

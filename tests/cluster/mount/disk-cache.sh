@@ -73,9 +73,15 @@ done
 mv "$DISK/cache" "$DISK/kept"
 mount_anew "$A" 42M
 for i in $(seq 60); do cat "$A/x/$i" "$A/y/$i"; done > /dev/null
-ends_with 0 "of 120 files" "$DFS" warm "$A/x" "$A/z"
+# Both fit, but the segments of x are half filled with y.
+if ! "$DFS" warm "$A/x" "$A/z" &> "$ROOT/said"; then
+  grep -q "empty the cache" "$ROOT/said" || fail "dfs warm says: $(cat "$ROOT/said")"
+  rm -r "$DISK/cache"
+  ends_with 0 "of 120 files" "$DFS" warm "$A/x" "$A/z"
+fi
 mount_anew "$A" 42M
-is_equal x && is_equal z
+is_equal x
+is_equal z
 [ "$(statistic cache.missBytes)" = 0 ] || fail "$(statistic cache.missBytes) bytes were not warm"
 "$DFS" umount "$A" > /dev/null
 rm -r "$DISK/cache"
