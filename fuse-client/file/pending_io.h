@@ -33,7 +33,7 @@ class PendingIo final : public kj::Refcounted {
     ~Request() noexcept(false);
     KJ_DISALLOW_COPY(Request);
     uint64_t id() const { return id_; }
-    void served() { io_->requests_.at(id_).served = true; }  // it has its use of the lease
+    void served(bool is = true) { io_->requests_.at(id_).served = is; }  // it uses the lease
     void answeredEarly(int32_t tid);                         // to that thread
     void appendsAt(uint64_t offset, uint64_t bytes);
     // Which may not be where the kernel takes the end to be.

@@ -48,6 +48,10 @@ struct Writer::Writing : WriteRequest {
   std::optional<uint64_t> suspensions = {};  // of the file, when this attempt got the lease
   kj::Own<WriteJournal::Entry> entry = {};  // has the data from then on, if there are journals
 
+  bool wasSuspended() {
+    return suspensions.value_or(file->lease().suspensions()) != file->lease().suspensions();
+  }
+
   void complete(LeasedFile& leased, uint32_t bytes) {
     // After the end of its session the entry stays whole, for the next one to replay.
     if (entry.get() == nullptr || !leased.valid()) return;
@@ -104,8 +108,19 @@ Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   auto era = session_.era();
   kj::Promise<Outcome<uint32_t>> work = perform(*writing, request, *reply);
   auto tried = co_await attempt(kj::mv(work));
-  bool isSuspended = writing->suspensions.value_or(writing->file->lease().suspensions()) !=
-                     writing->file->lease().suspensions();
+  auto awaitsReplay = [&]() {
+    // Then no later write has the lease, so this one can keep its place in their order (C6).
+    auto& file = *writing->file;
+    return writing->era == 0 && era == session_.era() && writing->wasSuspended() &&
+           (file.lease().isSuspended() || file.recovering()) && reply->awaited() &&
+           tried.value.orDefault(Outcome<uint32_t>(0)).err() == Errno::IO;
+  };
+  while (awaitsReplay()) {
+    request.served(false);
+    work = perform(*writing, request, *reply);
+    tried = co_await attempt(kj::mv(work));
+  }
+  bool isSuspended = writing->wasSuspended();
   if (tried.failure != nullptr && writing->era == session_.era() && writing->file->held() &&
       !isSuspended) {
     auto leased = leases_.guard(*writing->file, writing->file->lease().use());
@@ -163,7 +178,10 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, PendingIo::Request& re
   writing.suspensions = file.lease().suspensions();
   request.served();
   auto order = orderOf(file, writing);
-  co_await file.io().done(order.after, order.from, order.end, request.id());
+  kj::Promise<void> earlier = file.io().done(order.after, order.from, order.end, request.id());
+  if (file.io().anyBefore(request.id()))
+    earlier = earlier.exclusiveJoin(file.lease().whenSuspended());  // G17: lock() then fails
+  co_await kj::mv(earlier);
   auto err = co_await leased.lock(order.mode, writing.requester.onlyEra);
   if (how.append) file.appends().arrived();
   if (err != Errno::OK) co_return err;

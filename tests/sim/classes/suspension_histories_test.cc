@@ -140,6 +140,21 @@ TEST(SuspensionHistories, G17NoCallFailsForASuspension) {
   EXPECT_TRUE(c.readAll(c.ino()) == std::string(kUnitBytes, 0) + "more");
 }
 
+TEST(SuspensionHistories, G17OverlappingWritesKeepTheirOrder) {
+  ScratchHistory c;
+  c.killVictim();
+  std::vector<kj::Promise<Outcome<uint32_t>>> writes;
+  writes.push_back(c.writingAt(0, "stuck"));
+  c.pass(500);
+  writes.push_back(c.writingAt(4, "waits for it"));
+  c.pass(1000);
+  EXPECT_EQ(c.snapshot("s").err(), Errno::OK);
+  writes.push_back(c.writingAt(10, "comes last"));
+  c.reviveVictim();
+  for (auto& one : writes) EXPECT_EQ(c.get(kj::mv(one)).err(), Errno::OK);
+  EXPECT_EQ(c.readAll(c.ino()).substr(0, 20), c.expected.substr(0, 20));
+}
+
 TEST(SuspensionHistories, G17AnotherMountRenamesAStuckFileAndItsWritesFollow) {
   ScratchHistory c;
   EXPECT_EQ(c.get(c.writingAt(kUnitBytes, "more")).err(), Errno::OK);
