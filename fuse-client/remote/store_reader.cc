@@ -196,8 +196,13 @@ Task<void> StoreReader::askEachStore(const std::vector<BlockRange>& ranges, uint
   }
   auto calls = kj::heapArrayBuilder<kj::Promise<void>>(perNode.size());
   for (auto& [node, which] : perNode) {
+    ++calls_.counts().calls;
+    auto timed = kj::defer([this, store = node, beganMs = env_.clock.bootMs()]() {
+      latency_.record(store, beganMs, env_.clock.bootMs());
+    });
     // What lacks is read when it is wanted.
-    calls.add(ask(node, kj::mv(which)).catch_([](kj::Exception&&) {}));
+    auto call = ask(node, kj::mv(which)).attach(kj::mv(timed));
+    calls.add(call.catch_([](kj::Exception&&) {}));
   }
   co_await kj::joinPromises(calls.finish());
 }
@@ -241,9 +246,6 @@ void StoreReader::connectForSmallReads(ChainId chain) {
 
 Task<void> StoreReader::readSmallFrom(NodeId node, const std::vector<BlockRange>& blocks,
                                       Indexes which, kj::ArrayPtr<kj::Array<kj::byte>> into) {
-  auto beganMs = env_.clock.bootMs();
-  KJ_DEFER(latency_.record(node, beganMs, env_.clock.bootMs()));
-  ++calls_.counts().calls;
   auto client = co_await withTimeout(env_, kReadPatienceMs, calls_.doors().storage(node, true));
   auto request = client.readSmallRequest();
   calls_.fillContext(request.initAt(), 0);
@@ -276,9 +278,6 @@ Task<void> StoreReader::readSmallFrom(NodeId node, const std::vector<BlockRange>
 
 Task<void> StoreReader::checksumsFrom(NodeId node, const std::vector<BlockRange>& ranges,
                                       Indexes which, std::vector<std::vector<Checksum>>& into) {
-  auto beganMs = env_.clock.bootMs();
-  KJ_DEFER(latency_.record(node, beganMs, env_.clock.bootMs()));
-  ++calls_.counts().calls;
   auto client = co_await withTimeout(env_, kReadPatienceMs, calls_.doors().storage(node, false));
   auto request = client.checksumsRequest();
   calls_.fillContext(request.initAt(), 0);
