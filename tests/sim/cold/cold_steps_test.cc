@@ -32,7 +32,8 @@ std::string interruptOnce(StripeHistory& c, SimRandom& random, ErasureCode code,
   if (!isCold || !writes) convertAtHead(c, c.block(), isCold ? ErasureCode() : code);
   if (!isCold && writes) c.pass(random.below(30));
   kj::Promise<Errno> written = Errno::OK;
-  if (writes) written = c.overwriting(random.below(kStripedBlock / kUnitBytes) * kUnitBytes, 100);
+  if (writes)
+    written = c.overwriting(random.below(StripeHistory::kBlock / kUnitBytes) * kUnitBytes, 100);
   // Old fragments are deleted up to a quarter of a second later.
   auto ms = random.below(random.chance(80) ? 70 : 330);
   result.about += std::string(isCold ? "; restore" : "; encode") + (writes ? " and write" : "") +

@@ -28,7 +28,7 @@ TEST(StripeHistories, Z4FullBlocksTakeTheirCodesSpaceAndGiveItBack) {
 TEST(StripeHistories, Z7SmallFragmentsReturnTheirSpaceInTimeAfterARecentCheckpoint) {
   StripeHistory c(3, {2, 1}, 2);
   c.pass(60'000);
-  for (uint64_t size : {kStripedBlock, 0U}) {  // the first deletion causes that checkpoint
+  for (uint64_t size : {StripeHistory::kBlock, 0U}) {  // the first deletion causes that checkpoint
     SetAttr set{.size = true, .to = {.size = size}};
     EXPECT_TRUE(c.get(c.vfs(0).setattr(c.file, set, nullptr, {})).ok());
     c.pass(4000);
@@ -158,7 +158,8 @@ TEST(StripeHistories, Z7ARestartListsOnlyWhatHasChangedAndTheMemoIsOnlyACache) {
   auto shape = StripeHistory::shapeWith(3);
   shape.blockBytes = 4 * kUnitBytes;
   StripeHistory c(shape, 0);
-  for (int i = 0; i < 200; ++i) ASSERT_EQ(c.overwrite(c.expected.size(), kStripedBlock), Errno::OK);
+  for (int i = 0; i < 200; ++i)
+    ASSERT_EQ(c.overwrite(c.expected.size(), StripeHistory::kBlock), Errno::OK);
   c.makeCold({2, 1});
   c.pass(30'000);
   auto readsOfRestart = [&c](bool damagesMemo) {
@@ -183,7 +184,7 @@ TEST(StripeHistories, Z7AStoreThatWasAwayDeletesWhatWasFreedOrOverwritten) {
   StripeHistory c(3, {2, 1}, 6);
   c.killStore(2);
   EXPECT_EQ(c.overwrite(0, 1), Errno::OK);
-  c.expected.resize(kStripedBlock + 5000);
+  c.expected.resize(StripeHistory::kBlock + 5000);
   SetAttr set{.size = true, .to = {.size = c.expected.size()}};
   EXPECT_TRUE(c.get(c.vfs(0).setattr(c.file, set, nullptr, {})).ok());
   c.pass(30'000);
@@ -228,7 +229,7 @@ TEST(StripeHistories, Z3ReplicasDoNotReturnToAShortChainIfTheySurviveLess) {
   ASSERT_EQ(c.get(c.vfs(0).policies().set(kRootInode, StoragePolicy{StorageClass::SSD},
                                           std::nullopt, {})),
             Errno::OK);
-  ASSERT_EQ(c.overwrite(0, kStripedBlock), Errno::OK);
+  ASSERT_EQ(c.overwrite(0, StripeHistory::kBlock), Errno::OK);
   c.makeCold({2, 1});
   c.destroy({0});
   c.setRule({});
@@ -246,7 +247,7 @@ TEST(StripeHistories, Z4AFullClusterConverts) {
   for (uint32_t i = 0; i < 3; ++i)
     c.diskOf(i).setCapacity(c.diskOf(i).usedBytes() + c.store(i).store().reserveBytes());
   c.pass(2000);
-  ASSERT_EQ(c.overwrite(c.expected.size(), kStripedBlock), Errno::NO_SPACE);
+  ASSERT_EQ(c.overwrite(c.expected.size(), StripeHistory::kBlock), Errno::NO_SPACE);
   c.makeCold({2, 1});
   EXPECT_TRUE(c.isIntact());
 }
@@ -281,7 +282,7 @@ TEST(StripeHistories, Z3AChangeOfCodeThatCannotFinishLeavesTheOtherBlocksCold) {
     auto fast = StoragePolicy{StorageClass::SSD};
     ASSERT_EQ(c.get(c.vfs(0).policies().set(kRootInode, fast, std::nullopt, {})), Errno::OK);
     for (int i = 1; i < 64; ++i)
-      ASSERT_EQ(c.overwrite(c.expected.size(), kStripedBlock), Errno::OK);
+      ASSERT_EQ(c.overwrite(c.expected.size(), StripeHistory::kBlock), Errno::OK);
     std::set<ChainId> chains;
     for (auto& row : c.blocksOf(c.file)) chains.insert(row.block.chain());
     c.makeCold({2, 1});
@@ -298,15 +299,15 @@ TEST(StripeHistories, Z3AChangeOfCodeThatCannotFinishLeavesTheOtherBlocksCold) {
 
 TEST(StripeHistories, Z6ATruncationTakesNoMoreSpaceAndItsTailStaysGone) {
   StripeHistory c(3, {2, 1});
-  for (uint64_t size : {kStripedBlock - 10'000, kStripedBlock}) {
+  for (uint64_t size : {StripeHistory::kBlock - 10'000, StripeHistory::kBlock}) {
     c.expected.resize(size);
     SetAttr set{.size = true, .to = {.size = size}};
     EXPECT_TRUE(c.get(c.vfs(0).setattr(c.file, set, nullptr, {})).ok());
     c.pass(20'000);
-    EXPECT_EQ(c.dataBytes(), kStripedBlock * 3 / 2);
+    EXPECT_EQ(c.dataBytes(), StripeHistory::kBlock * 3 / 2);
     EXPECT_TRUE(c.isIntact());
   }
-  EXPECT_EQ(c.overwrite(kStripedBlock - 1, 1), Errno::OK);
+  EXPECT_EQ(c.overwrite(StripeHistory::kBlock - 1, 1), Errno::OK);
   c.expectClean();
 }
 

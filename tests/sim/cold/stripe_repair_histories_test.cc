@@ -7,8 +7,6 @@
 namespace dfs {
 namespace {
 
-constexpr auto kStripedBlock = StripeHistory::kBlock;
-
 void rotFragment(StripeHistory& c, uint8_t position, size_t unit) {
   // Of the only block, once its replicas are punched: all data on that disk is the fragment's.
   auto oracle = c.oracle();
@@ -31,7 +29,7 @@ TEST(StripeHistories, Z5ReadsWaitForStoresThatMayReturnAndFailOnceTheyAreRemoved
   c.killStore(others[1]);
   EXPECT_TRUE(c.isIntact());
   c.killStore(others[2]);
-  kj::Promise<std::string> read = c.reading(0, kStripedBlock);
+  kj::Promise<std::string> read = c.reading(0, StripeHistory::kBlock);
   c.pass(40'000);
   EXPECT_FALSE(read.poll(c.world.scope));
   EXPECT_FALSE(c.reports("FILES_DAMAGED"));
@@ -41,7 +39,7 @@ TEST(StripeHistories, Z5ReadsWaitForStoresThatMayReturnAndFailOnceTheyAreRemoved
   c.destroy({others[0], others[1], others[2]});
   EXPECT_EQ(c.contents(), "io");
   EXPECT_TRUE(c.eventually([&]() { return c.reports("FILES_DAMAGED"); }, 20'000));
-  EXPECT_EQ(c.overwrite(0, kStripedBlock), Errno::OK);
+  EXPECT_EQ(c.overwrite(0, StripeHistory::kBlock), Errno::OK);
   EXPECT_TRUE(c.isIntact());
   EXPECT_TRUE(c.settles()) << c.oracle().unsettled();
 }
@@ -91,7 +89,7 @@ TEST(StripeHistories, Z6ALostChunkStaysAnErrorAndCostsNoOther) {
   for (uint8_t position : {0, 2}) rotFragment(c, position, 0);
   for (int round = 0; round < 2; ++round) {
     EXPECT_EQ(c.get<std::string>(c.reading(0, kUnitBytes)), "io");
-    EXPECT_TRUE(c.get<std::string>(c.reading(kUnitBytes, kStripedBlock)) ==
+    EXPECT_TRUE(c.get<std::string>(c.reading(kUnitBytes, StripeHistory::kBlock)) ==
                 c.expected.substr(kUnitBytes));
     EXPECT_EQ(c.overwrite(50'000, 10), Errno::OK);
   }
