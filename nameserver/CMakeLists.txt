@@ -1,5 +1,5 @@
 # server -> session -> raft -> meta -> common; session -> blocks; blocks, backup and server -> cluster; admin -> group -> backup.
-dfs_library(dfs_meta "meta;meta/history;meta/quotas;meta/snapshots" dfs_common)
+dfs_library(dfs_meta "meta;meta/changes;meta/history;meta/quotas;meta/snapshots" dfs_common)
 dfs_library(dfs_raft raft dfs_meta PkgConfig::RAFT)
 dfs_library(dfs_cluster "cluster;cluster/health;cluster/stripes" dfs_raft)
 dfs_library(dfs_block_scan blocks dfs_cluster)

@@ -16,7 +16,7 @@ ClusterOptions clusterOptionsOf(const NameServerOptions& options, const Takeover
 }  // namespace
 
 Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator,
-               const NameServerOptions& options, RosterSync& rosterSync,
+               ChangeLog& changes, const NameServerOptions& options, RosterSync& rosterSync,
                const Machines::Group& group, FormatUpgrade upgrade)
     : env{replicator.clock(), host.random, host.network, host.disk},
       cluster(
@@ -24,8 +24,8 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
       surveys(env, kv, queries, *cluster,
               {[this](InodeId file) { return sessions.isLeased(file); },
                [this](InodeId file) { sessions.askBack(file); }}),
-      sessions(env, queries, replicator, *cluster, surveys, replicator.takeover().lastRightMs,
-               kj::mv(upgrade)),
+      sessions(env, queries, replicator, changes, *cluster, surveys,
+               replicator.takeover().lastRightMs, kj::mv(upgrade)),
       background(env.clock, sessions.upkeep(), surveys.oldData),
       blocks(env, kv, *cluster, surveys.damage, sessions.tails(), sessions.holes(),
              surveys.policies, surveys.cold),
@@ -62,7 +62,7 @@ Member::Member(Env& env, const NameServerOptions& options, kj::Own<Kv> store, bo
       // The database is read before replicator_ is constructed; the id is set once that is open.
       alarm_([this]() { return self_.id != 0 && !isAlone(); }),
       kv_(alarm_.watch(kj::mv(store))),
-      machine_(kv_),
+      machine_(kv_, &changes_),
       digests_(env, kv_, alarm_),
       applier_(machine_, [this](uint64_t index) { digests_.applied(index); }),
       queries_(kv_),
@@ -197,8 +197,8 @@ Task<void> Member::lead() {
     auto upgrade = [this](Feature feature) -> kj::Promise<void> {
       return manager_->finalizeFor(feature);
     };
-    leader_ =
-        kj::heap<Leader>(env_, kv_, queries_, *replicator_, options_, rosterSync_, group, upgrade);
+    leader_ = kj::heap<Leader>(env_, kv_, queries_, *replicator_, changes_, options_, rosterSync_,
+                               group, upgrade);
     changed_.wake();
     auto failed =
         leader_->sessions.failed().exclusiveJoin(leader_->background.failed()).then([]() -> Moment {

@@ -19,7 +19,7 @@
 namespace dfs {
 
 struct Leader {
-  Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator,
+  Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator, ChangeLog& changes,
          const NameServerOptions& options, RosterSync& rosterSync, const Machines::Group& group,
          FormatUpgrade upgrade);
 
@@ -94,6 +94,7 @@ class Member {
   MemberInfo self_;
   DamageAlarm alarm_;
   ScannedKv kv_;
+  ChangeLog changes_{env_.clock.timer(), options_.changeLogBytes};
   StateMachine machine_;
   StateDigests digests_;
   StateMachineApplier applier_;

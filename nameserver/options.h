@@ -3,6 +3,7 @@
 
 #include "nameserver/access/access_changes.h"
 #include "nameserver/backup/backups.h"
+#include "nameserver/meta/changes/change_log.h"
 #include "nameserver/raft/raft_replicator.h"
 
 #include <string>
@@ -35,6 +36,7 @@ struct NameServerOptions {
   uint32_t keepDays = kKeepDays;
   bool newestFormat = true;  // false: as a release without groups would, to test upgrades
   ReplicatorOptions log = {};
+  size_t changeLogBytes = kChangeLogBytes;
   std::optional<Founding> founding = {};  // none: it is open
   std::function<std::vector<std::string>()> currentAddresses = {};  // of `advertise` (N11)
 };

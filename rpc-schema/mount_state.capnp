@@ -52,6 +52,8 @@ struct MountState {
     embeddedLockFd @21 :Int32 = -1;
     cacheDirectory @22 :Text;
     cacheBytes @23 :UInt64;
+    findsWatches @24 :Bool;
+    notifyDirectories @25 :List(Text);
   }
 }
 
@@ -68,7 +70,13 @@ struct FuseState {
   probeLookups @9 :List(Lookups);
   unreportedSyncError @10 :T.Errno;
   interrupted @11 :List(Data);   # after a crash: requests that cannot be repeated, cut short
+  notify @12 :Notify;            # with `-o notify`
 
+  struct Notify {
+    cursor @0 :N.ChangeCursor;   # earlier changes have been echoed
+    sessions @1 :List(UInt64);   # the last ones of this mount
+    upTo @2 :T.Time;             # when that was
+  }
   struct Directory {
     node @0 :UInt64;
     lookups @1 :UInt64;

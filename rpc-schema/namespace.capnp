@@ -38,7 +38,7 @@ interface NameServer {
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
           takesOrdered :Bool, restrictions :T.Restrictions, shares :LoadShares, sendsEarlyRecalls :Bool, ordersLinks :Bool,
-          publishesMany :Bool, commitsAccess :Bool);
+          publishesMany :Bool, commitsAccess :Bool, hasWatchers :Bool);
   # fresh: the id was never used; it is put into the log before the answer. Otherwise the session is
   # continued; STALE: it has ended, attach anew with another id (S3). NOT_LEADER: `leader` is a hint.
   # `attach` numbers this connection of the session: calls through older ones are dropped (G1).
@@ -69,6 +69,7 @@ interface NameServer {
   # takesEarlyRecalls, sendsEarlyRecalls: with both, the reply that carries a grant acknowledges it (G5).
   # ordersLinks: applyInOrder() takes links, at every later leader too, and a file's offered lease comes with its quota and policy.
   # publishesMany: there is publishMany(), and applyInOrder() takes `publishes`. commitsAccess: Publish.accessed is applied.
+  # hasWatchers: Session.watched() may name something.
 
   died @1 (session :UInt64) -> (err :T.Errno);
   # The process that had this session is no more, as its host has seen: the session ends now, as one that was silent for too long, and
@@ -381,6 +382,48 @@ interface Session {
 
   publishMany @57 (calls :List(ApplyParams)) -> (err :T.Errno, replies :List(ApplyResults));
   # At most kPublishesPerCallMax calls of apply() with a Publish, which do not depend on each other. Not for restricted clients.
+
+  changes @58 (query :ChangeQuery, unconfirmed :Bool) -> (err :T.Errno, changes :List(Change), next :ChangeCursor, isGap :Bool, isAtEnd :Bool);
+  # The change feed (W), as in fuse-client/vfs/changes.h. The query stays the session's subscription until the next one.
+  watched @59 (root :UInt64) -> (err :T.Errno, inodes :List(UInt64), trees :List(UInt64), all :Bool);
+  # What other sessions subscribe to, for a writer whose tree begins at `root` (W5). inodes: files, and directories whose entries count.
+}
+
+struct ChangeCursor {
+  # The next change to read is the first at or after (index, ordinal). leap, term, name: as in Moment; they identify the history.
+  leap @0 :UInt32;
+  term @1 :UInt64;
+  name @2 :UInt64;
+  index @3 :UInt64;
+  ordinal @4 :UInt32;
+}
+
+struct ChangeQuery {
+  cursor @0 :ChangeCursor;       # absent: from now on
+  waitMs @1 :UInt32;
+  trees @2 :List(UInt64);
+  directories @3 :List(UInt64);
+  files @4 :List(UInt64);
+  ancestors @5 :List(UInt64);
+  ownSessions @6 :List(UInt64);
+  user @7 :T.Credentials;        # if present, the changes of one tree are reported by path
+  root @8 :UInt64;               # with `user`
+}
+
+struct Change {
+  enum Kind { created @0; written @1; closed @2; moved @3; exchanged @4; changed @5; removed @6; rescan @7; }
+  enum Detail { none @0; existing @1; unchanged @2; mtimeOnly @3; atimeOnly @4; }
+  struct Place { directory @0 :UInt64; name @1 :Data; }
+  struct Subject { ino @0 :UInt64; type @1 :T.Kind; isGone @2 :Bool; }
+  kind @0 :Kind;
+  detail @1 :Detail;
+  index @2 :UInt64;              # with `ordinal`: the cursor that resumes after this change
+  ordinal @3 :UInt32;
+  ageUs @4 :UInt64;
+  subject @5 :Subject;
+  other @6 :Subject;
+  place @7 :Place;
+  from @8 :Place;
 }
 
 struct DirectoryPolicy {
@@ -576,6 +619,8 @@ interface Callback {
   # Of a file that is held under that grant (G15). Absent: recall it instead. Older clients do not know this call.
   accessed @8 (count :UInt64, times :List(AccessTime)) -> ();
   # Another client's reads have been committed, and nothing else of these inodes has changed (M11). Nobody waits for it. count: as in Keep.
+  watchedChanged @9 () -> ();
+  # Session.watched() may answer differently now. Only a hint.
   struct AccessTime { ino @0 :UInt64; atime @1 :T.Time; ctime @2 :T.Time; }
   struct WriterReport {
     size @0 :UInt64;

@@ -99,6 +99,9 @@ inline constexpr size_t kAccessesWaitingMax = 65536;  // inodes whose times wait
 // Answers.
 inline constexpr uint32_t kRowsPerAnswerMax = 1024;
 inline constexpr uint32_t kRowsPerPublishMax = 4096;
+inline constexpr uint32_t kNotesPerCommandMax = 64;
+inline constexpr uint32_t kSubscribedMax = 4096;  // inodes in one query of the change feed
+inline constexpr size_t kOwnSessionsMax = 16;     // likewise
 inline constexpr uint32_t kRowsPerTrim = 4096;  // extended attributes count as rows
 inline constexpr uint32_t kDirEntriesPerAnswerMax = 1024;
 inline constexpr uint32_t kInodesPerReapMax = 512;

@@ -56,6 +56,7 @@ class MethodTable {
     add<schema::Session>(members, {"loadLimits", "setLoadLimit"});
     add<schema::Session>(members, {"nearestPolicy", "policies", "planPolicy", "setPolicy"});
     add<schema::Session>(members, {"checkFile", "suspectsLoss", "metadataFormat"});
+    add<schema::Session>(members, {"changes", "watched"});
     add<schema::Session>(clients, {"delegateLocks", "returnLocks", "publishMany"});
     add<schema::Admin>(clients,
                        {"status", "view", "stripes", "resolve", "rows", "paths", "locks", "load"});
@@ -89,8 +90,9 @@ class MethodTable {
                             {"scrub", "mend", "reconcile", "readSetAside", "dropSetAside"});
 
     // Dialers offer these to the name server that they have authenticated.
-    add<schema::Callback>(servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover",
-                                    "recallLocks", "breakLocks", "report", "accessed"});
+    add<schema::Callback>(
+        servers, {"recall", "stillUsed", "viewChanged", "drop", "prepareHandover", "recallLocks",
+                  "breakLocks", "report", "accessed", "watchedChanged"});
     add<schema::NodeControl>(servers, {"remove", "inventory", "backups", "keepBackup", "intact",
                                        "extents", "trim", "sharers", "convert"});
   }

@@ -40,7 +40,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "Session", "applyInOrder appliedRequests historyUsage setDefaultQuota"},
     {Access::RESTRICTED, "Session", "loadLimits setLoadLimit"},
     {Access::RESTRICTED, "Session", "nearestPolicy policies planPolicy setPolicy"},
-    {Access::RESTRICTED, "Session", "checkFile suspectsLoss metadataFormat"},
+    {Access::RESTRICTED, "Session", "checkFile suspectsLoss metadataFormat changes watched"},
     {Access::RESTRICTED, "Session",
      "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
      "unpin "
@@ -74,7 +74,8 @@ constexpr RoleRow kRoleRows[] = {
     {Access::SERVER, "BlockReplica",
      "apply install inventory remove fetch synced reserve applySmall applyUpdates summary"},
     {Access::SERVER, "Callback",
-     "recall stillUsed viewChanged drop prepareHandover recallLocks breakLocks report accessed"},
+     "recall stillUsed viewChanged drop prepareHandover recallLocks breakLocks report accessed "
+     "watchedChanged"},
     {Access::SERVER, "NodeControl",
      "remove inventory backups keepBackup intact extents trim sharers convert"},
 };

@@ -43,6 +43,9 @@ std::string whyWrongMountValue(const std::string& option, const std::string& val
   if (option == "cache_size" && mountBytesOf(value) < kDiskCacheBytesMin)
     return "cache_size is how much the disk cache may take, 4M or more, like cache_size=100G," +
            instead;
+  if (option == "notify" &&
+      (value.empty() || ("/" + value + "/").find("/../") != std::string::npos))
+    return "notify is a directory of the mount, from its root, like notify=/inbox;" + instead;
   if (option == "recover" && mountCountOf(value) == 0)
     return "recover is a number of crashes per minute, from 1 to 9999, like recover=3," + instead;
   if (option == "snapdir" && (value == "." || value == ".." || value.size() > kNameBytesMax ||

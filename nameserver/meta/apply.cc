@@ -145,7 +145,7 @@ void raiseVersionIfChanged(Store& store, schema::Command::Do::Reader what) {
   if (traits.changesContents) raiseDataVersion(store, *traits.inode);
 }
 
-Answer execute(Store& store, schema::Command::Reader command) {
+Answer execute(Store& store, schema::Command::Reader command, ChangeLog* changes) {
   bool creates = command.getDo().isCreateCluster();
   auto credentials = command.getCredentials();
   auto now = fromWire(command.getTime());
@@ -162,7 +162,10 @@ Answer execute(Store& store, schema::Command::Reader command) {
               credentials.getProcess(),
               credentials.getAcknowledged()};
     if (c.caller.scope && !store.supports(Feature::SCOPED_CAPABILITIES)) c.caller.scope.reset();
+    c.changes = {changes, store, c.client};
+    c.changes.prepare(command);
     auto err = dispatchIfUnchanged(c, command, out);
+    if (err == Errno::OK) c.changes.succeeded();
     if (err == Errno::OK) raiseVersionIfChanged(store, command.getDo());
     if (err != Errno::OK) out = Answer();
     out.err = err;
@@ -215,9 +218,9 @@ class Once {
   const RequestId request_;
 };
 
-Answer applyOnce(Store& store, schema::Command::Reader command) {
+Answer applyOnce(Store& store, schema::Command::Reader command, ChangeLog* changes) {
   auto request = fromWire(command.getRequest());
-  if (request.client == 0) return execute(store, command);
+  if (request.client == 0) return execute(store, command, changes);
   Once once(store, request);
   if (auto session = once.session()) {
     if (request.sequence <= session->acknowledged) return refusal(Errno::STALE);
@@ -226,7 +229,7 @@ Answer applyOnce(Store& store, schema::Command::Reader command) {
     if (request.sequence > session->acknowledged + kAnswerWindow) {
       return refusal(Errno::OVERLOADED);
     }
-    auto answer = execute(store, command);
+    auto answer = execute(store, command, changes);
     once.store(answer);
     return answer;
   }
@@ -254,10 +257,11 @@ void toWire(const Answer& answer, schema::Outcome::Builder b) {
 }  // namespace
 }  // namespace meta
 
-StateMachine::StateMachine(Kv& kv) : kv_(kv) {
+StateMachine::StateMachine(Kv& kv, ChangeLog* changes) : kv_(kv), changes_(changes) {
   meta::Store store(kv_);
   meta::upgrade(store);
   appliedIndex_ = store.applied().index;
+  if (changes_ != nullptr) changes_->startAfter(appliedIndex_);
 }
 
 void StateMachine::apply(uint64_t index, uint64_t term, schema::Entry::Reader entry,
@@ -265,11 +269,12 @@ void StateMachine::apply(uint64_t index, uint64_t term, schema::Entry::Reader en
   if (index <= appliedIndex_) return;
   meta::RecordCache cache(kv_);
   meta::Store store(kv_, cache);
+  if (changes_ != nullptr) changes_->beginEntry(index);
   uint32_t number = 0;
   Time last;
   for (auto command : entry.getCommands()) {
     last = std::max(last, fromWire(command.getTime()));
-    auto result = meta::applyOnce(store, command);
+    auto result = meta::applyOnce(store, command, changes_);
     capnp::word scratch[64] = {};
     capnp::MallocMessageBuilder message(kj::arrayPtr(scratch, 64));
     auto outcome = message.initRoot<schema::Outcome>();
@@ -292,6 +297,7 @@ void StateMachine::skip(uint64_t index, uint64_t term) {
   if (index <= appliedIndex_) return;
   meta::Store(kv_).putMeta(meta::MetaKey::APPLIED, meta::AppliedRecord{index, term});
   appliedIndex_ = index;
+  if (changes_ != nullptr) changes_->endEntry(index);
 }
 
 }  // namespace dfs

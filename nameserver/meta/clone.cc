@@ -100,6 +100,7 @@ Errno applyClone(Context& c, schema::Clone::Reader r, Answer& out) {
   setWriteTimes(to, fromWire(r.getMtime()), c.now);
   if (r.getKillSetId()) clearSetId(to, false);
   c.store.putInode(to);
+  c.changes.written(to);
   out.ino = to.ino;
   return Errno::OK;
 }

@@ -7,6 +7,7 @@
 
 #include "common/base/outcome.h"
 #include "common/posix/inode_rules.h"
+#include "nameserver/meta/changes/change_recorder.h"
 #include "nameserver/meta/store.h"
 
 #include <rpc-schema/command.capnp.h>
@@ -33,6 +34,7 @@ struct Context {
   uint32_t process = 0;   // of that client; 0: unknown
   bool acknowledged = false;  // as in schema::Credentials
   uint64_t pastTime = 0;  // of this command, once it has needed one (past.h)
+  ChangeRecorder changes = {};
 
   uint64_t nowMs() const { return static_cast<uint64_t>(now.sec) * 1000 + now.nsec / 1'000'000; }
 };

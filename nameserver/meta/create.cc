@@ -160,8 +160,9 @@ Errno applyCreate(Context& c, schema::Create::Reader r, Answer& out) {
 
   if (r.getReplayed()) spendSpareInode(c.store, c.client, *ino);
   useInodeNumber(c.store, *ino);
-  addNew(c, r, *ino, *parent);
+  auto inode = addNew(c, r, *ino, *parent);
   beginName(c, parent->ino, *cookie, {*ino, r.getKind(), textOf(name)});
+  c.changes.created(inode, parent->ino, name);
   if (directory) parent->nlink += 1;
   stampModify(*parent, c.now);
   c.store.putInode(*parent);

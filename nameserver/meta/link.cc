@@ -36,6 +36,7 @@ Errno applyLink(Context& c, schema::Link::Reader r, Answer& out) {
     if (unnamed) eraseOrphanPolicy(c.store, inode->ino);
     stampModify(*parent, c.now);
     c.store.putInode(*parent);
+    c.changes.created(*inode, parent->ino, name, true);
     out.ino = inode->ino;
     return Errno::OK;
   }

@@ -149,6 +149,7 @@ Errno applyPublish(Context& c, schema::Publish::Reader r, Answer& out) {
     file->size = size;
     if (r.getSetMtime() && !relocates) setWriteTimes(*file, written, c.now);
     c.store.putInode(*file);
+    if (!relocates) c.changes.published(*file, r);
     out.ino = file->ino;
     return Errno::OK;
   }

@@ -24,6 +24,7 @@ Errno applyPunch(Context& c, schema::Punch::Reader r, Answer& out) {
     setWriteTimes(*file, written, c.now);
     if (r.getKillSetId()) clearSetId(*file, false);
     c.store.putInode(*file);
+    c.changes.written(*file);
     out.ino = file->ino;
     return Errno::OK;
   }

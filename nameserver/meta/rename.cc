@@ -86,6 +86,8 @@ void reparent(Context& c, Inode& directory, InodeId to) {
 }
 
 void move(Context& c, Ends& e, Bytes toName, Answer& out) {
+  c.changes.willChange(e.source);
+  KJ_IF_MAYBE(target, e.target) c.changes.willChange(*target);
   endName(c, e.from().ino, e.fromCookie, e.source, schema::Ending::MOVED);
   if (e.source.directory()) e.from().nlink -= 1;
   uint64_t since = 0;
@@ -109,9 +111,12 @@ void leaveWhiteout(Context& c, Ends& e, InodeId ino, Bytes fromName) {
   auto whiteout = whiteoutIn(c, ino, e.from());
   c.store.addInode(whiteout);
   beginName(c, e.from().ino, e.fromCookie, {ino, whiteout.kind, textOf(fromName)});
+  c.changes.created(whiteout, e.from().ino, fromName);
 }
 
 void exchangeNames(Context& c, Ends& e, Inode& target, Bytes fromName, Bytes toName) {
+  c.changes.willChange(e.source);
+  c.changes.willChange(target);
   endName(c, e.from().ino, e.fromCookie, e.source, schema::Ending::MOVED);
   endName(c, e.to().ino, e.toCookie, target, schema::Ending::MOVED);
   beginName(c, e.to().ino, e.toCookie, {e.source.ino, e.source.kind, textOf(toName)});
@@ -194,6 +199,9 @@ Errno applyRename(Context& c, schema::Rename::Reader r, Answer& out) {
     e.toCookie = *cookie;
     move(c, e, toName, out);
   }
+  const Inode* other = nullptr;
+  KJ_IF_MAYBE(target, e.target) other = target;
+  c.changes.moved(r, e.source, other);
   if (r.getWhiteout()) leaveWhiteout(c, e, *whiteout, fromName);
   stampModify(e.from(), c.now);
   if (!e.parents.same()) stampModify(e.to(), c.now);

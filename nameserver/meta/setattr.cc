@@ -107,6 +107,18 @@ void followRights(Context& c, const Inode& inode, schema::Setattr::Reader r) {
   if (given && !inode.directory()) c.store.eraseXattr(inode.ino, kCapabilityName);  // there or not
 }
 
+void recordSetattr(Context& c, const Inode& inode, schema::Setattr::Reader r, uint32_t modeBefore) {
+  auto set = r.getSet();
+  bool atime = set.getAtime() || set.getAtimeNow(), mtime = set.getMtime() || set.getMtimeNow();
+  if (set.getSize()) c.changes.written(inode);
+  if (set.getMode() || set.getUid() || set.getGid() || inode.mode != modeBefore ||
+      (atime && mtime)) {
+    c.changes.changed(inode);
+  } else if ((atime || mtime) && !set.getSize()) {
+    c.changes.changed(inode, atime ? Change::Detail::ATIME_ONLY : Change::Detail::MTIME_ONLY);
+  }
+}
+
 void putAccess(Context& c, Inode& inode, Time at) {
   setAccessTime(inode, at);
   c.store.putInode(inode);
@@ -150,6 +162,8 @@ Errno applySetattr(Context& c, schema::Setattr::Reader r, Answer& out) {
     if (set.getSize() && r.getSize() == 0) keepContents(c, *inode);
     if (set.getMtime()) noteTouch(c, *inode);
     if (set.getUid()) noteChown(c, *inode, r.getUid());
+    if (set.getMode() || set.getUid() || set.getGid()) c.changes.willChange(*inode);
+    auto modeBefore = inode->mode;
     auto permissions = Permissions::of(c.store, *inode);
     setModeAndOwner(c.caller, r, inode->directory(), *inode);
     followRights(c, *inode, r);
@@ -160,6 +174,7 @@ Errno applySetattr(Context& c, schema::Setattr::Reader r, Answer& out) {
     }
     setTimes(r, c.now, *inode);
     c.store.putInode(*inode);
+    recordSetattr(c, *inode, r, modeBefore);
     out.ino = inode->ino;
     return Errno::OK;
   }

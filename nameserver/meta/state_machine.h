@@ -23,9 +23,11 @@
 
 namespace dfs {
 
+class ChangeLog;
+
 class StateMachine {
  public:
-  explicit StateMachine(Kv& kv);
+  explicit StateMachine(Kv& kv, ChangeLog* changes = nullptr);  // which is new, and outlives this
   KJ_DISALLOW_COPY(StateMachine);
 
   uint64_t appliedIndex() const { return appliedIndex_; }
@@ -44,6 +46,7 @@ class StateMachine {
 
  private:
   Kv& kv_;
+  ChangeLog* const changes_;
   meta::CommandPacer pacer_{kv_};
   uint64_t appliedIndex_;
 };

@@ -57,11 +57,13 @@ Errno applyUnlink(Context& c, schema::Unlink::Reader r, Answer& out) {
     if (refusal != Errno::OK) return refusal;
     if (victim.directory() && !c.store.emptyDirectory(victim.ino)) return Errno::NOT_EMPTY;
 
+    c.changes.willChange(victim);
     endName(c, parent->ino, found->cookie, victim, schema::Ending::DELETED);
     if (victim.directory()) parent->nlink -= 1;
     stampModify(*parent, c.now);
     c.store.putInode(*parent);
     dropName(c, parent->ino, name, victim, out);
+    c.changes.removed(victim, parent->ino, name);
     return Errno::OK;
   }
   return Errno::NO_ENT;

@@ -96,11 +96,13 @@ Errno applySetxattr(Context& c, schema::Setxattr::Reader r, Answer& out) {
     if (refusal != Errno::OK) return refusal;
     bool acl = *space == XattrSpace::ACCESS_ACL || *space == XattrSpace::DEFAULT_ACL;
     auto permissions = Permissions::of(c.store, *inode);
+    if (*space == XattrSpace::ACCESS_ACL) c.changes.willChange(*inode);
     refusal = acl ? changeAcl(c, *inode, name, r) : change(c, *inode, name, r);
     if (refusal != Errno::OK) return refusal;
     savePermissionsAtChange(c, permissions, *inode);
     if (*space == XattrSpace::USER && !r.getRemove()) noteTouch(c, *inode);
     c.store.putInode(*inode);
+    c.changes.changed(*inode);
     out.ino = inode->ino;
     return Errno::OK;
   }

@@ -498,6 +498,20 @@ class RestrictedSession final : public schema::Session::Server {
     return forbid(context);
   }
 
+  // --- the change feed. ChangeService leaves out what lies outside. ---
+
+  kj::Promise<void> changes(ChangesContext context) override {
+    auto request = inner_.changesRequest();
+    request.setQuery(context.getParams().getQuery());
+    if (request.getQuery().hasUser()) confinement_().rewrite(request.getQuery().getUser());
+    return pass(context, kj::mv(request));
+  }
+  kj::Promise<void> watched(WatchedContext context) override {
+    auto request = inner_.watchedRequest();
+    request.setRoot(context.getParams().getRoot());
+    return pass(context, kj::mv(request));
+  }
+
   // --- lost data ---
 
   kj::Promise<void> checkFile(CheckFileContext context) override {

@@ -31,8 +31,9 @@ struct Sessions::WeakRef final : public kj::Refcounted {
   }
 };
 
-Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
-                   BlockSurveys& surveys, uint64_t predecessorMs, FormatUpgrade upgrade)
+Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, ChangeLog& changes,
+                   Cluster& cluster, BlockSurveys& surveys, uint64_t predecessorMs,
+                   FormatUpgrade upgrade)
     : clock_(env.clock),
       replicator_(replicator),
       cluster_(cluster),
@@ -77,6 +78,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& 
                  snapshotFence_, grants_),
       history_(queries, replicator, stamper_, table_, grace_, leases_, barrier_, restoredBlocks_,
                caches_.watches(), treeRequests_),
+      changes_(clock_, queries, replicator, changes, table_, grace_),
       admission_(queries, replicator, table_, pins_, leases_, barrier_, quotaAdmission_,
                  integrity_),
       proposer_(queries, replicator, stamper_, table_, holders_, leases_, barrier_, quotaAdmission_,
@@ -140,6 +142,7 @@ void Sessions::startTasks(uint64_t predecessorMs) {
   tasks_.add(grace_.awaitStores());
   tasks_.add(tickForever());
   tasks_.add(storage_.announceViews());
+  tasks_.add(changes_.announce());
 }
 
 Task<void> Sessions::tickForever() {
@@ -218,6 +221,8 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE(deleted, Deleted, history_)
   DFS_ROUTE(purge, Purge, history_)
   DFS_ROUTE(keeping, Keeping, history_)
+  DFS_ROUTE(changes, Changes, changes_)
+  DFS_ROUTE(watched, Watched, changes_)
   DFS_ROUTE_CONFIRMED(usage, Usage, quotas_)
   DFS_ROUTE_CONFIRMED(quotas, Quotas, quotas_)
   DFS_ROUTE_CONFIRMED(setQuota, SetQuota, quotas_)
@@ -363,6 +368,7 @@ class Sessions::NameServerRouter final : public schema::NameServer::Server {
           if (!attached.ok()) return;
           owner.table_.extendCacheRight(attached->origin.session, kMemoryPeriodMs);
           owner.limits_.attached(attached->origin.session, results);
+          results.setHasWatchers(owner.changes_.hasWatchers());
           results.setSession(capabilityFor(*owner.self_, *attached));
         }));
   }

@@ -10,6 +10,7 @@
 #include "nameserver/session/background_work.h"
 #include "nameserver/session/base/fair_queue.h"
 #include "nameserver/session/calls/block_maps.h"
+#include "nameserver/session/calls/change_service.h"
 #include "nameserver/session/calls/client_recovery.h"
 #include "nameserver/session/calls/command_audit.h"
 #include "nameserver/session/calls/history_service.h"
@@ -30,7 +31,7 @@ namespace dfs {
 
 class Sessions final : private kj::TaskSet::ErrorHandler {
  public:
-  Sessions(Env& env, Queries& queries, Replicator& replicator, Cluster& cluster,
+  Sessions(Env& env, Queries& queries, Replicator& replicator, ChangeLog& changes, Cluster& cluster,
            BlockSurveys& surveys, uint64_t predecessorMs = 0, FormatUpgrade upgrade = {});
   // predecessorMs: bootMs; no earlier leader has extended a right that began later (S10). 0: it may have just now.
   ~Sessions() noexcept(false);
@@ -144,6 +145,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   MetadataReads reads_;
   BlockMaps blockMaps_;
   HistoryService history_;
+  ChangeService changes_;
   CommandAdmission admission_;
   CommandProposer proposer_;
   CommandReplies replies_;

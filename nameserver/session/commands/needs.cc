@@ -32,6 +32,7 @@ Errno checkClientCommand(schema::Command::Reader command, SessionId session) {
   auto request = fromWire(command.getRequest());
   if (request.client != session.value || request.sequence == 0) return Errno::INVAL;
   if (command.getCredentials().getGroups().size() > kGroupsMax) return Errno::INVAL;
+  if (command.getNotes().size() > kNotesPerCommandMax) return Errno::INVAL;
   auto bytes = command.totalSize().wordCount * sizeof(capnp::word);
   if (command.getDo().isPublish()) {
     // The leader may replace holes by a longer map (Q9).

@@ -241,6 +241,11 @@ void Confinement::rewrite(schema::Command::Builder command) {
   bool takesName = what.isUnlink() || what.isRename();
   if (!what.isCreate() && !what.isLink() && !takesName)
     command.getCredentials().setAcknowledged(false);
+  if (command.hasNotes()) {
+    for (auto note : command.getNotes()) {
+      if (lease(InodeId(note.getIno())) != Errno::OK) note.setIno(0);
+    }
+  }
   if (what.isAccessed()) {
     for (auto access : what.getAccessed()) {
       if (read(InodeId(access.getIno())) != Errno::OK) access.setIno(0);

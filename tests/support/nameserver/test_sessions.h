@@ -14,7 +14,7 @@ namespace dfs::sessions_test {
 
 class FakeReplicator final : public Replicator {
  public:
-  explicit FakeReplicator(Kv& kv) : machine_(kv) {}
+  explicit FakeReplicator(Kv& kv, ChangeLog* changes = nullptr) : machine_(kv, changes) {}
 
   kj::Promise<OutcomeMessage> propose(CommandMessage command,
                                       Durable when = Durable::NOW) override {
@@ -208,7 +208,8 @@ struct Backend {
   kj::Own<SimProcess> process = world.machine("name1").process("/data");
   TestKv kv;
   Queries queries{kv};
-  FakeReplicator replicator{kv};
+  ChangeLog changes{process->env.clock.timer()};
+  FakeReplicator replicator{kv, &changes};
   FakeCluster cluster{queries};
   Client a{101, {}, 0, nullptr}, b{102, {}, 0, nullptr};
 
@@ -244,7 +245,7 @@ struct World : Backend {
     ColdSelector::Leases leases{[this](InodeId file) { return sessions->isLeased(file); },
                                 [this](InodeId file) { sessions->askBack(file); }};
     surveys = kj::heap<BlockSurveys>(process->env, kv, queries, cluster, kj::mv(leases));
-    sessions = kj::heap<Sessions>(process->env, queries, replicator, cluster, *surveys);
+    sessions = kj::heap<Sessions>(process->env, queries, replicator, changes, cluster, *surveys);
     background = kj::heap<BackgroundWork>(process->env.clock, sessions->upkeep(), surveys->oldData);
   }
   void restart() {

@@ -1,0 +1,44 @@
+#pragma once
+// The change feed's calls: subscribers wait for changes, and writers learn what is watched (W1 to W5).
+//
+// Thread: the loop's. Owner: Sessions, for one term.
+// Invariant: it keeps one bounded subscription for each session, and no change for anybody.
+
+#include "nameserver/meta/changes/change_reader.h"
+#include "nameserver/session/base/grace_period.h"
+
+#include <map>
+
+namespace dfs {
+
+class ChangeService final : private SessionObserver {
+ public:
+  ChangeService(Clock& clock, Queries& queries, Replicator& replicator, ChangeLog& log,
+                SessionTable& sessions, GracePeriod& grace);
+  KJ_DISALLOW_COPY(ChangeService);
+
+  using Rpc = schema::Session;
+  Task<Errno> changes(CallOrigin caller, Rpc::ChangesParams::Reader params,
+                      Rpc::ChangesResults::Builder results);
+  Task<Errno> watched(CallOrigin caller, Rpc::WatchedParams::Reader params,
+                      Rpc::WatchedResults::Builder results);
+  bool hasWatchers() const { return !subscriptions_.empty(); }
+  Task<void> announce();  // tells all clients when watched() changes; the owner runs it once
+
+ private:
+  void sessionEnded(SessionId id, bool clean) override { subscribe(id, {}); }
+  void subscribe(SessionId id, const Subscription& subscription);
+  bool knows(const ChangeCursor& cursor);
+
+  Clock& clock_;
+  Queries& queries_;
+  Replicator& replicator_;
+  ChangeLog& log_;
+  SessionTable& sessions_;
+  GracePeriod& grace_;
+  std::map<SessionId, Subscription> subscriptions_;  // none is empty
+  bool isAnnounced_ = true;
+  Signal subscribed_;
+};
+
+}  // namespace dfs
