@@ -79,7 +79,9 @@ Task<Outcome<Attr>> AttributeSetter::change(InodeId ino, SetAttr set, bool openF
     found = files_.find(ino);
   }
   if (set.size) {
-    auto done = co_await truncator_.resize(files_.get(ino), set, openForWrite, kj::mv(caller));
+    auto file = files_.get(ino);
+    auto done = co_await truncator_.resize(kj::addRef(*file), set, openForWrite, kj::mv(caller));
+    if (done.ok()) file->noteChanged();
     co_return kj::mv(done);
   }
   kj::Own<LeasedFile> leased;

@@ -98,7 +98,7 @@ Client::Client(Env& env, VfsOptions options)
       kernelCalls_(kernel_.inodes(), files_, reader_),
       refs_(env, session_, kernel_, directoryLeases_, blockIds_, accesses_, files_, tasks_),
       openFiles_(session_, kernel_, accesses_, files_, locks_, sqlite_, attributes_, setter_,
-                 options_),
+                 reporter_, options_),
       reads_(session_, files_, reader_, seeker_, attributes_, openFiles_),
       writes_(files_, syncer_, writer_, allocator_, copier_, refs_, openFiles_, tasks_),
       lockCalls_(session_.clock(), soft_, cache_, metadata_, files_, locks_, openFiles_),
@@ -130,32 +130,18 @@ Client::Client(Env& env, VfsOptions options)
       integrity_(metadata_, pastTree_, history_, soft_),
       openRights_(session_, router_, privileges_),
       housekeeper_(env, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
-                   options_.memoryBytes / 8),
+                   reporter_, options_.memoryBytes / 8),
       events_(kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_, recalls_,
               bulkRelease_, refs_, recovery_),
-      transfer_({session_,
-                 storage_.writer(),
-                 kernel_,
-                 credits_,
-                 accesses_,
-                 oplog_,
-                 recovery_,
-                 blockIds_,
-                 files_,
-                 locks_,
-                 sqlite_,
-                 flusher_,
-                 splitAppends_,
-                 refs_,
-                 creator_,
-                 directories_,
-                 pastTree_,
-                 snaps_,
-                 history_.userView(),
+      transfer_({session_, storage_.writer(), kernel_,       credits_, accesses_,
+                 oplog_,   recovery_,         blockIds_,     files_,   locks_,
+                 sqlite_,  flusher_,          splitAppends_, refs_,    reporter_,
+                 creator_, directories_,      pastTree_,     snaps_,   history_.userView(),
                  tasks_}),
-      lifecycle_({env.clock, options_, session_, kernel_, cache_, accesses_, oplog_, files_,
-                  syncer_, attributes_, refs_, pastTree_, router_, housekeeper_, events_, transfer_,
-                  recovery_, tasks_, diskCache_.get()}) {
+      lifecycle_({env.clock, options_,  session_,  kernel_, cache_,
+                  accesses_, oplog_,    files_,    syncer_, attributes_,
+                  refs_,     reporter_, pastTree_, router_, housekeeper_,
+                  events_,   transfer_, recovery_, tasks_,  diskCache_.get()}) {
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);
   mutations_.setListener(recalls_);
@@ -459,9 +445,9 @@ std::vector<EntryName> Client::otherKernelNames(InodeId ino, const EntryName& th
 
 kj::Promise<bool> Client::isNameOf(EntryName name, InodeId ino) {
   if (isPast(ino) || isPast(name.directory)) return true;  // nothing is renamed there
-  auto asked = kj::Promise<bool>(lookups_.isNameOf(kj::mv(name), ino));
-  return soft_(asked.then([](bool isName) { return isName ? Errno::OK : Errno::NO_ENT; }))
-      .then([](Errno err) { return err == Errno::OK; });
+  return soft_(lookups_.isNameOf(kj::mv(name), ino)).then([](Outcome<bool>&& isName) {
+    return isName.ok() && *isName;
+  });
 }
 
 bool Client::mayHoldLocks(InodeId ino) {

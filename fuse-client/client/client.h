@@ -17,7 +17,9 @@
 #include "fuse-client/history/offsite_client.h"
 #include "fuse-client/history/snapshot_client.h"
 #include "fuse-client/meta/access_sender.h"
+#include "fuse-client/ops/change_client.h"
 #include "fuse-client/ops/kernel_calls.h"
+#include "fuse-client/ops/kernel_entry_calls.h"
 #include "fuse-client/ops/limit_client.h"
 #include "fuse-client/ops/lock_calls.h"
 #include "fuse-client/ops/policy_client.h"
@@ -108,6 +110,10 @@ class Client final : public Vfs {
   Offsite& offsite() override { return offsite_; }
   LoadLimits& loadLimits() override { return limits_; }
   IntegrityChecks& integrity() override { return integrity_; }
+  ChangeFeed& changes() override { return changes_; }
+  KernelEntries& kernelEntries() override { return kernelEntries_; }
+  bool hasClosesInFlight() override { return reporter_.hasClosesInFlight(); }
+  kj::Promise<void> closesReported() override { return reporter_.closesReported(); }
   void setKernel(KernelCaches& kernel) override;
   void setCallers(Callers& callers) override;
   kj::Promise<void> attach() override { return lifecycle_.start(); }
@@ -200,11 +206,14 @@ class Client final : public Vfs {
   // ops/
   KernelCalls kernelCalls_;
   InodeRefs refs_;
+  WriteReporter reporter_{session_, kernel_, mutations_, flusher_, refs_, tasks_};
+  ChangeClient changes_{session_, refs_};
   OpenFiles openFiles_;
   ReadCalls reads_;
   WriteCalls writes_;
   LockCalls lockCalls_;
   Lookups lookups_;
+  KernelEntryCalls kernelEntries_{kernel_, attributes_, kernelCalls_, refs_, lookups_};
   FileCreator creator_;
   Namespace namespace_;
   Renamer renamer_;

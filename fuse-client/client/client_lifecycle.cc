@@ -113,6 +113,8 @@ Task<void> ClientLifecycle::saveBeforeEnd() {
   // Access times are given up if the name server is unreachable: nobody was promised them.
   co_await parts_.accesses.allKnown().exclusiveJoin(after(kAccessesLastMs));
   co_await syncAll();
+  if (parts_.reporter.hasNotes())
+    co_await kj::Promise<void>(parts_.reporter.sendNotes()).exclusiveJoin(after(kAccessesLastMs));
   co_await parts_.oplog.caughtUp();
   if (parts_.oplog.inDoubt() && parts_.session.attached()) {
     // Y9. Like the end of the session, this does not wait for a name server that has gone away.

@@ -10,6 +10,7 @@
 #include "fuse-client/disk_cache/disk_cache.h"
 #include "fuse-client/file/file_syncer.h"
 #include "fuse-client/history/inode_router.h"
+#include "fuse-client/ops/write_reporter.h"
 
 namespace dfs {
 
@@ -27,6 +28,7 @@ class ClientLifecycle {
     FileSyncer& syncer;
     Attributes& attributes;
     InodeRefs& refs;
+    WriteReporter& reporter;
     PastTree& pastTree;
     InodeRouter& router;
     Housekeeper& housekeeper;

@@ -41,6 +41,10 @@ std::string ClientTransfer::settle(size_t callsInProgress) {
   for (auto* file : parts_.files.all()) {
     if (!file->idle()) return "I/O on inode " + std::to_string(file->ino().value);
   }
+  if (parts_.reporter.hasNotes()) {
+    parts_.tasks.add(parts_.reporter.sendNotes());
+    return "metadata changes";
+  }
   if (!parts_.storeWriter.idle()) return "the stores";
   if (!parts_.oplog.allDurable() || parts_.session.requestsInFlight() > 0 ||
       parts_.blockIds.blocksDiscarding() > 0 || parts_.accesses.pending(nullptr))

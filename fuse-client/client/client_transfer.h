@@ -6,6 +6,7 @@
 #include "fuse-client/history/snap_view.h"
 #include "fuse-client/ops/file_creator.h"
 #include "fuse-client/ops/recovery.h"
+#include "fuse-client/ops/write_reporter.h"
 #include "fuse-client/remote/last_use.h"
 #include "fuse-client/remote/store_writer.h"
 #include "fuse-client/vfs/state_transfer.h"
@@ -30,6 +31,7 @@ class ClientTransfer final : public StateTransfer {
     Flusher& flusher;
     SplitAppends& splitAppends;
     InodeRefs& refs;
+    WriteReporter& reporter;
     FileCreator& creator;
     Directories& directories;
     PastTree& pastTree;

@@ -14,7 +14,7 @@ constexpr uint64_t kBytesPerFile = 2'000;
 
 Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
                          LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs,
-                         uint64_t memoryBytes)
+                         WriteReporter& reporter, uint64_t memoryBytes)
     : env_(env),
       oplog_(oplog),
       files_(files),
@@ -23,6 +23,7 @@ Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks,
       recalls_(recalls),
       readAhead_(readAhead),
       refs_(refs),
+      reporter_(reporter),
       memoryBytes_(memoryBytes) {}
 
 Task<void> Housekeeper::run() {
@@ -47,11 +48,13 @@ void Housekeeper::sweep() {
     bool due = file->held() && !file->recovering() && file->dirty() &&
                now >= file->contents().dirtySinceMs() + kPublishAfterMs - kPublishEarlyMs;
     if (due && file->publishing().idle()) flusher_.publishInBackground(*file);
+    reporter_.sweep(*file);
     if (!file->idle()) continue;
     bool unused = now >= file->lastUsedMs() + (tight ? kTightReleaseMs : kIdleReleaseMs);
     if (unused && file->held()) recalls_.releaseIdle(*file);
     files_.evictIfUnused(*file);
   }
+  reporter_.endSweep();
   locks_.holders().forgetReleasedBefore(unsavedSinceMs);
 }
 

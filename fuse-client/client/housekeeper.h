@@ -11,13 +11,15 @@
 #include "fuse-client/file/read_ahead.h"
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/ops/inode_refs.h"
+#include "fuse-client/ops/write_reporter.h"
 
 namespace dfs {
 
 class Housekeeper {
  public:
   Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
-              LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs, uint64_t memoryBytes);
+              LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs, WriteReporter& reporter,
+              uint64_t memoryBytes);
   KJ_DISALLOW_COPY(Housekeeper);
 
   Task<void> run();  // for ever
@@ -33,6 +35,7 @@ class Housekeeper {
   LeaseRecalls& recalls_;
   ReadAhead& readAhead_;
   InodeRefs& refs_;
+  WriteReporter& reporter_;
   const uint64_t memoryBytes_;
 };
 

@@ -36,6 +36,7 @@ Task<void> BulkRelease::releaseBetween(InodeId from, InodeId to) {
     if (isUnused(*file)) publishes.add(flusher_.publish(kj::addRef(*file)).ignoreResult());
   }
   co_await kj::joinPromises(publishes.releaseAsArray());
+  co_await flusher_.sendNotes();
   for (auto* file : files_.all(from, to)) {
     if (isUnused(*file) && file->idle()) recalls_.releaseIdle(*file);
   }

@@ -94,6 +94,7 @@ class Contents {
     Time mtime;
     bool setMtime, appendsOnly, dataDirty;
     std::vector<QuotaCharge> charges;
+    std::optional<uint64_t> changes = {};  // File::changes(), if none was in progress
   };
   Publish beginPublish();
   void sendingPart(uint64_t size, const Time& mtime);

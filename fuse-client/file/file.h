@@ -15,6 +15,7 @@
 #include "fuse-client/file/known_xattrs.h"
 #include "fuse-client/file/store_requests.h"
 #include "fuse-client/file/write_errors.h"
+#include "fuse-client/file/write_report.h"
 #include "fuse-client/kernel/inode_map.h"
 #include "fuse-client/meta/file_lease.h"
 
@@ -101,6 +102,13 @@ class File final : public kj::Refcounted {
   bool isOpenForWrite() const { return kernel_->isOpenForWrite(); }
   bool mayBeMapped() const { return kernel_->mayBeMapped(); }
 
+  // --- the change feed (W4)
+  WriteReport& report() { return report_; }
+  void noteChanged() { report_.changed(losses_, side_.clock.bootMs()); }
+  std::optional<WriteReport::Close> pendingClose() {
+    return report_.pendingClose(losses_, isOpenForWrite());
+  }
+
   // --- lost writes (Y11)
   WriteErrors& errors() { return errors_; }
   uint32_t losses() const { return losses_; }
@@ -180,6 +188,7 @@ class File final : public kj::Refcounted {
   bool synced_ = false;
 
   std::set<FileHandle> handles_;
+  WriteReport report_;
   WriteErrors errors_;
   uint32_t losses_ = 0;
   uint32_t rollbacks_ = 0;

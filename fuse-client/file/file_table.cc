@@ -284,6 +284,8 @@ void FileTable::restore(schema::ClientState::Reader from, uint64_t era) {
     open({get(InodeId(saved.getIno())), saved.getFlags(), saved.getOutlivedSession() ? 0 : era,
           saved.getDirect(), 0, saved.getUid()});
     if (saved.getFailed()) fail(saved.getNumber());
+    if ((saved.getFlags() & O_ACCMODE) != O_RDONLY)
+      findActive(InodeId(saved.getIno()))->noteChanged();  // it may be
   }
   nextHandle_ = from.getNextHandle();
   recordNextHandle();

@@ -87,6 +87,7 @@ Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
   auto& contents = file->contents_;
   // What is published was there before the sync began: later writes are the next one's.
   auto pending = contents.beginPublish();
+  if (!file->isChanging()) pending.changes = file->changes();
   auto mtime = pending.mtime;
   bool isInPlace = pending.rows.empty() && pending.size == contents.publishedSize();
   auto work =
@@ -106,7 +107,29 @@ Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
     blockIds_.discard(contents.discardChanges());
   }
   contents.restartDirtyTimer(session_.clock().bootMs());
+  noteCloseIfCommitted(*file);
   co_return err;
+}
+
+void Flusher::noteCloseIfCommitted(File& file) {
+  auto close = file.pendingClose();
+  if (!close || file.isWritten() || file.recovering() || file.lease().isSuspended()) return;
+  auto kind = close->followsChange ? FileNotes::Kind::CLOSED : FileNotes::Kind::CLOSED_UNCHANGED;
+  if (!file.unlinked()) mutations_.notes().add({file.ino(), kind, close->atMs});
+  file.report().closeReported(*close);
+}
+
+std::optional<WriteReport::Close> Flusher::reportIn(schema::Publish::Builder to, File& file,
+                                                    const Contents::Publish& pending) {
+  if (pending.changes != file.changes() || file.isChanging()) return std::nullopt;
+  auto& report = file.report();
+  to.setIsNoted(report.isNoted(file.changes()));
+  if (report.lastMs() != 0) to.setAgeMs(ageMsOf(report.lastMs(), session_.clock().bootMs()));
+  // Bytes that were overwritten in place are synced beside this command, and may yet be lost.
+  auto close = file.contents().unsyncedChains().empty() ? file.pendingClose() : std::nullopt;
+  if (close && !close->followsChange) return std::nullopt;
+  to.setClosed(close.has_value());
+  return close;
 }
 
 Task<Errno> Flusher::syncStores(LeaseGuard& guard) {
@@ -191,8 +214,10 @@ kj::Promise<Errno> Flusher::sendRows(LeaseGuard& guard, const Contents::Publish&
   std::unique_ptr<Accesses::Carried> access;
   if (mayCarryAccess(file.ino()))
     access = std::make_unique<Accesses::Carried>(accesses_, file.ino());
+  std::optional<WriteReport::Close> close;
   auto fill = [&](schema::Command::Builder command) {
     auto to = command.getDo().initPublish();
+    if (rows.empty() || &rows.back() == &pending.rows.back()) close = reportIn(to, file, pending);
     if (access) toWire(access->at(), to.initAccessed());
     to.setIno(file.ino().value);
     to.setSize(size);
@@ -205,7 +230,7 @@ kj::Promise<Errno> Flusher::sendRows(LeaseGuard& guard, const Contents::Publish&
     for (size_t i = 0; i < rows.size(); ++i) toWire(rows[i].index, rows[i].row, list[i]);
   };
   auto sent = mutations_.apply(fill, file.lease().era());
-  return sent.then([this, &guard, &file, &contents, &mtime, rows, size, pins,
+  return sent.then([this, &guard, &file, &contents, &mtime, rows, size, pins, close,
                     access = kj::mv(access)](Applied&& applied) {
     if (access && applied.err == Errno::OK) access->committed();
     if (!guard.valid()) return Errno::IO;
@@ -215,6 +240,7 @@ kj::Promise<Errno> Flusher::sendRows(LeaseGuard& guard, const Contents::Publish&
     }
     for (auto& one : rows) contents.map().clean(one.index, one.row);
     contents.publishedPart(size);
+    if (close) file.report().closeReported(*close);
     KJ_IF_MAYBE(response, applied.response) {
       if (!response->hasAttr()) return Errno::OK;
       auto attr = response->getAttr();

@@ -42,6 +42,11 @@ class Flusher final : public QuotaCredits::Listener {
   // Before the file gets a name (O3): also across the end of a session. Fails for a loss that no fsync of it has reported.
   Task<Errno> makeDurable(kj::Own<File> file, bool dataOnly);
   // The writes that are done, and the metadata changes before them.
+  void noteCloseIfCommitted(File& file);  // for the change feed (W4)
+  bool hasNoteOfClose(InodeId ino) { return mutations_.notes().hasCloseOf(ino); }
+  Task<void> sendNotes() {
+    return mutations_.sendNotes();
+  }  // before a release, after which others may write
 
  private:
   using Which = PendingIo::Which;
@@ -58,6 +63,9 @@ class Flusher final : public QuotaCredits::Listener {
   // mtime: becomes the name server's.
   kj::Promise<Errno> sendRows(LeaseGuard& guard, const Contents::Publish& pending, Rows rows,
                               uint64_t size, Time& mtime);
+  std::optional<WriteReport::Close> reportIn(schema::Publish::Builder to, File& file,
+                                             const Contents::Publish& pending);
+  // Of its last piece. Returns the close that it reports.
 
   Task<Errno> saveBytes(kj::Own<File> file);
   // Those in places that the name server knows.

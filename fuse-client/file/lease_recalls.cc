@@ -125,6 +125,10 @@ Task<void> LeaseRecalls::giveBack(kj::Own<File> file) {
   co_await kernel_.invalidated();
   for (uint32_t tries = 1;; ++tries) {
     while (file->lease().used() && goesOn()) co_await file->lease().next();
+    if (goesOn() && !file->dirty() && flusher_.hasNoteOfClose(file->ino())) {
+      co_await flusher_.sendNotes();
+      continue;
+    }
     if (!goesOn() || !file->dirty()) break;
     auto err = co_await flusher_.publish(kj::addRef(*file));
     if (!goesOn()) break;

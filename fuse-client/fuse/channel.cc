@@ -114,6 +114,10 @@ FuseChannel::~FuseChannel() noexcept(false) {
   if (unmounter_ > 0) waitpid(unmounter_, nullptr, WNOHANG);
 }
 
+int FuseChannel::device() const {
+  return fuse_session_fd(session_);
+}
+
 bool FuseChannel::isOurs() const {
   KJ_IF_MAYBE(mine, line_) {
     auto now = mountedAt(mountpoint_);

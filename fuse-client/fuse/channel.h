@@ -58,6 +58,7 @@ class FuseChannel {
   const KernelFeatures& features() const { return features_; }
   void onInit(kj::Function<void()> call) { onInit_ = kj::mv(call); }
   // Called when INIT is answered, before any other request.
+  int device() const;
   fuse_session* session() { return session_; }
   const RequestCounts& requests() const { return requests_; }
   RequestCounts& requests() { return requests_; }

@@ -34,9 +34,30 @@ uint64_t DirectoryPlaces::nodeAt(InodeId directory, const Place& place) {
   return nodeOf(directory);
 }
 
-void DirectoryPlaces::reached(uint64_t node) {
+const DirectoryPlaces::Place* DirectoryPlaces::placeOf(uint64_t node) const {
+  auto known = records_.find(node);
+  return known == records_.end() ? nullptr : &known->second.place;
+}
+
+uint64_t DirectoryPlaces::nodeIn(const Place& place) const {
+  auto there = nodes_.find(place);
+  return there == nodes_.end() ? 0 : there->second;
+}
+
+std::vector<uint64_t> DirectoryPlaces::nodes() const {
+  std::vector<uint64_t> all;
+  all.reserve(records_.size());
+  for (const auto& [node, record] : records_) all.push_back(node);
+  return all;
+}
+
+void DirectoryPlaces::prefer(uint64_t node) {
   auto directory = inodeOfNode(node);
   if (node != nodeOf(directory)) tellBy(directory, node);
+}
+
+void DirectoryPlaces::reached(uint64_t node) {
+  prefer(node);
   answered(node);
   changed(node);
 }

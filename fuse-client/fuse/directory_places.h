@@ -48,6 +48,12 @@ class DirectoryPlaces {
   void reached(uint64_t node);
   // The answer to a file handle names it, wherever it is. The kernel puts it where the directory is found next, so that is told by this
   // node too.
+  void prefer(
+      uint64_t node);  // the directory is told by it from now on. REQUIRES: the kernel knows it
+  const Place* placeOf(
+      uint64_t node) const;  // null: the kernel does not know it. Of parent 0: nor where it is
+  uint64_t nodeIn(const Place& place) const;  // 0: none
+  std::vector<uint64_t> nodes() const;
   void renamed(const Place& source, const Place& target, bool exchanged);
   void forgot(uint64_t node, uint64_t lookups);
 

@@ -1,9 +1,9 @@
 #include "fuse-client/fuse/inode_probe.h"
 
 #include "fuse-client/fuse/ops.h"
+#include "fuse-client/fuse/own_root.h"
 
 #include <fcntl.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,12 +15,6 @@ namespace {
 // Opening needs the root directory's attributes, and by name its lock, whose holder may be waiting
 // for the request on whose behalf the file is opened.
 constexpr auto kProbeOpenTimeout = 3 * kj::SECONDS;
-
-std::optional<struct statx> cachedStat(int fd) {
-  struct statx st {};
-  if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_BASIC_STATS, &st) != 0) return {};
-  return st;
-}
 
 Attr attrOfStatx(const struct statx& st) {
   auto time = [](const statx_timestamp& t) { return Time{t.tv_sec, t.tv_nsec}; };
@@ -34,21 +28,6 @@ Attr attrOfStatx(const struct statx& st) {
           .atime = time(st.stx_atime),
           .mtime = time(st.stx_mtime),
           .ctime = time(st.stx_ctime)};
-}
-
-bool isOnMount(const std::optional<struct statx>& st, const MountLine& mount) {
-  return st && st->stx_dev_major == mount.major && st->stx_dev_minor == mount.minor;
-}
-
-kj::AutoCloseFd openOwnRoot(const MountLine& mount, int device) {
-  kj::AutoCloseFd root(::open(mount.point.c_str(), O_PATH | O_CLOEXEC));
-  if (isOnMount(cachedStat(root), mount)) return root;
-  // It was moved, covered or detached. Root can get a private mount of the same connection.
-  kj::AutoCloseFd context(fsopen("fuse", FSOPEN_CLOEXEC));
-  if (fsconfig(context, FSCONFIG_SET_STRING, "fd", std::to_string(device).c_str(), 0) != 0 ||
-      fsconfig(context, FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) != 0)
-    return {};
-  return kj::AutoCloseFd(fsmount(context, FSMOUNT_CLOEXEC, 0));
 }
 
 kj::AutoCloseFd openByHandle(int root, InodeId ino) {
@@ -126,7 +105,8 @@ Task<kj::Own<InodeProbe::Inode>> InodeProbe::open(InodeId ino) {
   if (isNew) {
     auto call = [mount = *mount_, device = fuse_session_fd(session_), ino,
                  result = inode->fd](Progress& progress) {
-      auto root = openOwnRoot(mount, device);
+      auto root = openMountPoint(mount);
+      if (root == nullptr) root = openPrivateMount(device);
       auto fd = geteuid() == 0 ? openByHandle(root, ino) : kj::AutoCloseFd();
       if (fd == nullptr) {
         // Longer than any real name, so that no user can take it.

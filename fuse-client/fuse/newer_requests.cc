@@ -92,6 +92,19 @@ int expireName(int fd, uint64_t parent, const std::string& name) {
   return writev(fd, pieces, 2) < 0 ? -errno : 0;
 }
 
+int pruneInode(int fd, uint64_t node) {
+  constexpr int32_t kPrune = 9;
+  struct {  // fuse_out_header, fuse_notify_prune_out, and the nodes
+    uint32_t bytes;
+    int32_t notice;
+    uint64_t unique;
+    uint32_t count, padding;
+    uint64_t spare, node;
+  } notice{sizeof notice, kPrune, 0, 1, 0, 0, node};
+  iovec piece{&notice, sizeof notice};
+  return writev(fd, &piece, 1) < 0 ? -errno : 0;
+}
+
 StatxAnswer statxAnswer(const struct stat& st, timespec btime) {
   StatxAnswer answer;
   auto& to = answer.stat;

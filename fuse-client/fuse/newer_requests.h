@@ -40,6 +40,9 @@ int expireName(int fd, uint64_t parent, const std::string& name);
 // From now on the kernel asks before it goes by that name (Linux 6.2). 0 or -errno, ENOENT: it has none. Waits for calls of programs that are
 // under way in that directory.
 
+int pruneInode(int fd, uint64_t node);
+// The kernel drops those of its names that nothing uses, and then perhaps the inode (Linux 6.18). 0 or -errno, EINVAL: it is too old.
+
 struct StatxAnswer {
   // As the kernel wants it (fuse_statx_out). Its time-out is zero.
   uint64_t validSec = 0;

@@ -8,6 +8,7 @@
 #include "common/base/limits.h"
 #include "common/status/mount.h"
 #include "fuse-client/fuse/directory_places.h"
+#include "fuse-client/fuse/edge_observer.h"
 #include "fuse-client/fuse/name_listings.h"
 #include "fuse-client/fuse/program_names.h"
 #include "fuse-client/fuse/read_replies.h"
@@ -90,7 +91,11 @@ class FuseOps {
     return node == FUSE_ROOT_ID ? vfs_.root() : inodeOfNode(node);
   }
 
-  const DirectoryPlaces& places() const { return places_; }
+  DirectoryPlaces& places() { return places_; }
+  void setObserver(EdgeObserver& observer) {
+    observer_ = &observer;
+  }  // it outlives the channel's requests
+  EdgeObserver* observer() { return observer_; }
   void countedBy(const RequestCounts& requests) { serving_.open.countedBy(requests); }
   // Outlives this object's work.
   void setProbe(InodeProbe& probe) { probe_ = &probe; }  // likewise
@@ -142,6 +147,7 @@ class FuseOps {
   Vfs& vfs_;
   CallerStatus& callers_;
   ProgramNames programs_{callers_};
+  EdgeObserver* observer_ = nullptr;
   InodeProbe* probe_ = nullptr;
   ReadReplies* replies_ = nullptr;
   uint32_t maxRead_ = 0;

@@ -92,6 +92,7 @@ fuse_entry_param toEntry(const Attr& attr) {
 }
 
 double FuseOps::timeoutSec(fuse_ino_t node, Attr& attr) {
+  if (observer_ != nullptr) observer_->attributesTold(node);
   // A directory by its first number alone: that is the one by which it ends.
   if (node != FUSE_ROOT_ID && node != attr.ino.value) return 0;
   auto ms = vfs_.timeoutMs(attr);
@@ -160,6 +161,7 @@ Task<void> FuseOps::statx(Request& r, InodeId ino) {
 }
 
 Task<void> FuseOps::setattr(Request& r, InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle) {
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto attr =
       co_await vfs_.setattr(ino, kj::mv(set), kj::mv(handle), changerOf(r, Change::ATTRIBUTES));
   if (!attr.ok()) {

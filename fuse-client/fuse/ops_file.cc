@@ -32,6 +32,7 @@ Task<void> FuseOps::create(Request& r, fuse_ino_t parent, std::string name, mode
   if (name == kUnnamed) name.clear();
   auto caller = openerOf(r);
   trustKernelForRoot(caller, Change::NAME);
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto made = co_await vfs_.create(inode(parent), name, mode & 07777, fi.flags, kj::mv(caller));
   if (!made.ok()) {
     r.error(made.err());
@@ -52,7 +53,9 @@ Task<void> FuseOps::create(Request& r, fuse_ino_t parent, std::string name, mode
 }
 
 Task<void> FuseOps::open(Request& r, InodeId ino, fuse_file_info fi) {
-  auto caller = openerOf(r, vfs_.openNeedsRights(ino, fi.flags));
+  bool waits = (fi.flags & O_ACCMODE) != O_RDONLY && vfs_.hasClosesInFlight();
+  auto caller = openerOf(r, waits || vfs_.openNeedsRights(ino, fi.flags));
+  if (waits) co_await vfs_.closesReported();
   auto opened = co_await vfs_.open(ino, fi.flags, kj::mv(caller));
   if (!opened.ok()) {
     r.error(opened.err());

@@ -8,10 +8,11 @@ namespace dfs {
 double FuseOps::nameTimeoutSec(fuse_ino_t parent, const std::string& name, InodeId ino) {
   // Under the directory's last number alone: there the kernel makes this mount's changes.
   auto directory = inode(parent);
+  bool mayCache = observer_ == nullptr || observer_->nameTold(parent, name, ino);
   if (parent != FUSE_ROOT_ID && parent != places_.nodeOf(directory)) return 0;
   bool isFirst = parent == FUSE_ROOT_ID || parent == directory.value;
   auto ms = vfs_.nameTimeoutMs(directory, name, ino, isFirst);
-  return pacer_.policy().mayCacheName(ino.value) ? static_cast<double>(ms) / 1000 : 0;
+  return mayCache && pacer_.policy().mayCacheName(ino.value) ? static_cast<double>(ms) / 1000 : 0;
 }
 
 void FuseOps::noteTimeouts(int32_t tid, const fuse_entry_param& told, InodeId ino) {
@@ -94,33 +95,39 @@ Task<void> FuseOps::mknod(Request& r, fuse_ino_t parent, std::string name, mode_
     r.error(Errno::INVAL);
     co_return;
   }
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto made = co_await vfs_.mknod(inode(parent), name, kind, mode & 07777, rdev,
                                   changerOf(r, Change::NAME));
   replyEntry(r, kj::mv(made), parent, name);
 }
 
 Task<void> FuseOps::mkdir(Request& r, fuse_ino_t parent, std::string name, mode_t mode) {
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto made = co_await vfs_.mkdir(inode(parent), name, mode & 07777, changerOf(r, Change::NAME));
   replyEntry(r, kj::mv(made), parent, name);
 }
 
 Task<void> FuseOps::symlink(Request& r, std::string target, fuse_ino_t parent, std::string name) {
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto made =
       co_await vfs_.symlink(inode(parent), name, kj::mv(target), changerOf(r, Change::NAME));
   replyEntry(r, kj::mv(made), parent, name);
 }
 
 Task<void> FuseOps::link(Request& r, InodeId ino, fuse_ino_t parent, std::string name) {
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto made = co_await vfs_.link(ino, inode(parent), name, changerOf(r, Change::NAME));
   replyEntry(r, kj::mv(made), parent, name);
 }
 
 Task<void> FuseOps::unlink(Request& r, InodeId parent, std::string name) {
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto err = co_await vfs_.unlink(parent, kj::mv(name), changerOf(r, Change::NAME));
   r.error(err);
 }
 
 Task<void> FuseOps::rmdir(Request& r, InodeId parent, std::string name) {
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto err = co_await vfs_.rmdir(parent, kj::mv(name), changerOf(r, Change::NAME));
   r.error(err);
 }
@@ -128,6 +135,7 @@ Task<void> FuseOps::rmdir(Request& r, InodeId parent, std::string name) {
 Task<void> FuseOps::rename(Request& r, fuse_ino_t from, std::string fromName, fuse_ino_t to,
                            std::string toName, uint32_t flags) {
   renames_.callEnded(askerOf(r.context()));
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto err = co_await vfs_.rename(inode(from), fromName, inode(to), toName, flags,
                                   changerOf(r, Change::NAME));
   if (err == Errno::OK) {

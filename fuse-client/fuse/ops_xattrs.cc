@@ -14,6 +14,7 @@ constexpr size_t kWaitingMax = 200;      // calls that are told
 
 Task<void> FuseOps::setxattr(Request& r, InodeId ino, std::string name, kj::Array<kj::byte> value,
                              int flags) {
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto replace = Vfs::Replace::EITHER;
   if (flags == XATTR_CREATE) replace = Vfs::Replace::CREATE;
   if (flags == XATTR_REPLACE) replace = Vfs::Replace::REPLACE;
@@ -121,6 +122,7 @@ Task<void> FuseOps::listxattr(Request& r, InodeId ino, size_t room) {
 }
 
 Task<void> FuseOps::removexattr(Request& r, InodeId ino, std::string name) {
+  if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto err = co_await vfs_.removexattr(ino, kj::mv(name), changerOf(r, Change::ATTRIBUTES));
   r.error(err);
 }

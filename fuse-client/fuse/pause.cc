@@ -11,6 +11,7 @@ constexpr uint64_t kBlockedThreadMs = 30;
 
 Pause::~Pause() noexcept(false) {
   client_.cancel();
+  if (auto* observer = ops_.observer()) observer->setPaused(false);
   channel_.setFilter(nullptr);
 }
 
@@ -32,13 +33,16 @@ Task<void> Pause::run(kj::Function<void()> atRest) {
              "the new program would wait for this very mount: LD_LIBRARY_PATH, its log or its keys "
              "lead into it");
   auto& clock = env_.clock;
-  channel_.setFilter(FuseChannel::Filter([this](uint32_t, int32_t tid) {
-    return invalidator_.probe().isOwnThread(tid) ? FuseChannel::Verdict::SERVE
-                                                 : FuseChannel::Verdict::HOLD;
+  auto* observer = ops_.observer();
+  if (observer != nullptr) observer->setPaused(true);
+  channel_.setFilter(FuseChannel::Filter([this, observer](uint32_t, int32_t tid) {
+    bool isOwn = invalidator_.probe().isOwnThread(tid) ||
+                 (observer != nullptr && observer->isOwnThread(tid));
+    return isOwn ? FuseChannel::Verdict::SERVE : FuseChannel::Verdict::HOLD;
   }));
   for (auto beganMs = clock.bootMs(), movedMs = beganMs;;) {
     auto waitsFor = client_.settle(ops_.serving().open.all().size());
-    bool threadsAreIdle = invalidator_.idle();
+    bool threadsAreIdle = invalidator_.idle() && (observer == nullptr || observer->idle());
     if (waitsFor.empty() && threadsAreIdle) break;
     if (waitsFor.empty()) waitsFor = "the kernel's caches";
     auto nowMs = clock.bootMs();

@@ -43,6 +43,16 @@ class InodeAliases {
     return {first, std::next(first, std::min(names->second.size(), countMax))};
   }
 
+  InodeId at(const Name& name) const {  // 0: none
+    auto owner = inodes_.find(name);
+    return owner == inodes_.end() ? InodeId() : owner->second;
+  }
+
+  bool isFull(InodeId ino) const {
+    auto names = names_.find(ino);
+    return names != names_.end() && names->second.size() == kPerInodeMax;
+  }
+
   std::set<Name> take(InodeId ino) {
     auto names = names_.extract(ino);
     if (!names) return {};

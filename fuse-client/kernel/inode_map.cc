@@ -54,6 +54,21 @@ std::vector<InodeMap::Name> InodeMap::otherNames(InodeId ino, const Name& than,
   return names;
 }
 
+InodeId InodeMap::at(const Name& name) const {
+  auto last = lastNames_.find(&name);
+  return last == lastNames_.end() ? aliases_.at(name) : last->second;
+}
+
+void InodeMap::moved(InodeId ino, const Name& from, const Name& to) {
+  unlinked(from);
+  unlinked(to);
+  auto found = inodes_.find(ino);
+  if (found == inodes_.end()) return;
+  if (found->second.ownsName && found->second.kind != schema::Kind::DIRECTORY)
+    return aliases_.add(ino, to);
+  named(ino, to.directory, to.name);
+}
+
 void InodeMap::unlinked(const Name& name) {
   named(InodeId(), name.directory, name.name);
 }

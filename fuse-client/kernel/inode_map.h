@@ -43,6 +43,10 @@ class InodeMap {
   // By what the kernel knows it; the last one counts.
   kj::Maybe<const Name&> nameOf(InodeId ino) const;
   std::vector<Name> otherNames(InodeId ino, const Name& than, size_t countMax) const;
+  InodeId at(const Name& name) const;  // what the kernel may have under that name; 0: nothing
+  bool mayHaveUnknownNames(InodeId ino) const { return aliases_.isFull(ino); }
+  void moved(InodeId ino, const Name& from,
+             const Name& to);  // in the kernel alone; `to` may be outdated
   void removeAlias(const Name& name) { aliases_.remove(name); }
   void unlinked(const Name& name);  // by this kernel, which so no longer has that name
   std::set<Name> takeNames(InodeId ino);

@@ -30,6 +30,34 @@ kj::Promise<Applied> Mutations::apply(Fill fill, kj::Maybe<uint64_t> onlyEra) {
   auto message = kj::heap<capnp::MallocMessageBuilder>(kCommandWords);
   auto command = message->initRoot<schema::Command>();
   fill(command);
+  auto carried = notes_.attachTo(command);
+  if (!carried) return start(kj::mv(message), onlyEra);
+  return start(kj::mv(message), onlyEra)
+      .then([carried = kj::mv(carried)](Applied&& applied) mutable {
+        if (applied.err == Errno::OK) carried->done();
+        carried = nullptr;
+        return kj::mv(applied);
+      });
+}
+
+Task<void> Mutations::sendNotes() {
+  auto sent = kj::heapArrayBuilder<kj::Promise<void>>((notes_.size() + kNotesPerCommandMax - 1) /
+                                                      kNotesPerCommandMax);
+  while (!sent.isFull()) {
+    // An empty list of accesses changes nothing, and every name server takes it.
+    auto message = kj::heap<capnp::MallocMessageBuilder>(kCommandWords);
+    auto command = message->initRoot<schema::Command>();
+    command.initCredentials();
+    command.getDo().initAccessed(0);
+    notes_.attachTo(command)->done();
+    sent.add(send(kj::mv(message), nullptr).ignoreResult());
+  }
+  co_await kj::joinPromises(sent.finish());
+}
+
+kj::Promise<Applied> Mutations::start(kj::Own<capnp::MallocMessageBuilder> message,
+                                      kj::Maybe<uint64_t> onlyEra) {
+  auto command = message->getRoot<schema::Command>();
   oplog_.nameIsMadeAnew(command.getDo());
   if (onlyEra.orDefault(session_.era()) != session_.era()) return send(kj::mv(message), onlyEra);
   KJ_IF_MAYBE(answer, answerLocally(message)) return kj::mv(*answer);

@@ -5,6 +5,7 @@
 // Invariant: a mutation keeps its request id, and is retried until it is answered or its session has ended, even if its caller has gone.
 
 #include "fuse-client/meta/command_sender.h"
+#include "fuse-client/meta/file_notes.h"
 #include "fuse-client/meta/write_behind.h"
 
 namespace dfs {
@@ -30,6 +31,9 @@ class Mutations {
                                      const Precondition& precondition);
   // The same for a step of a replay, which all other mutations wait for. IO if the session ends first.
 
+  FileNotes& notes() { return notes_; }  // apply() takes them along
+  Task<void> sendNotes();                // those that wait now. They are dropped if that fails
+
   void acknowledge(InodeId ino, uint64_t sequence, bool canWait);
   // A grant (G5). canWait: for the next command, which takes it along, but for 2 ms at most.
   void sessionEnded() { grants_.clear(); }
@@ -41,6 +45,8 @@ class Mutations {
     uint64_t sequence;
   };
 
+  kj::Promise<Applied> start(kj::Own<capnp::MallocMessageBuilder> message,
+                             kj::Maybe<uint64_t> onlyEra);
   kj::Maybe<kj::Promise<Applied>> answerLocally(kj::Own<capnp::MallocMessageBuilder>& message);
   kj::Promise<Applied> sendAfterAccesses(kj::Own<capnp::MallocMessageBuilder> message,
                                          kj::Maybe<uint64_t> onlyEra);
@@ -62,6 +68,7 @@ class Mutations {
   kj::Maybe<Listener&> listener_;
   kj::TaskSet& tasks_;
   CommandSender sender_{session_, oplog_};
+  FileNotes notes_{session_.clock()};
   std::vector<Grant> grants_;  // to be acknowledged with the next command
   bool sendingGrants_ = false;
 };

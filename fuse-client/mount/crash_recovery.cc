@@ -31,10 +31,20 @@ kj::AutoCloseFd openForSupervisor(const char* path, int flags) {
   return file;
 }
 
+bool mayBeOwnCall(uint32_t opcode) {
+  // Of a probe or an echo, which must not take effect (U9).
+  constexpr uint32_t kOpcodes[] = {FUSE_SETATTR, FUSE_REMOVEXATTR, FUSE_MKNOD,
+                                   FUSE_MKDIR,   FUSE_UNLINK,      FUSE_RMDIR,
+                                   FUSE_RENAME,  FUSE_RENAME2,     FUSE_OPEN};
+  return std::ranges::count(kOpcodes, opcode) != 0;
+}
+
 void fuseStateAfterCrash(const RecoveryRecords& records, schema::FuseState::Builder to) {
   records.copy(RecordKind::DIRECTORY, to.initDirectories(records.count(RecordKind::DIRECTORY)));
   records.copy(RecordKind::PROBE_LOOKUPS,
                to.initProbeLookups(records.count(RecordKind::PROBE_LOOKUPS)));
+  if (records.has(RecordKind::NOTIFY, 0))
+    to.setNotify(records.get<schema::FuseState::Notify>(RecordKind::NOTIFY));
   auto newest = to.initNewestNodes(records.count(RecordKind::NEWEST_NODE));
   for (uint32_t i = 0; auto ino : records.keys(RecordKind::NEWEST_NODE))
     newest.set(i++,
@@ -94,8 +104,8 @@ Task<bool> CrashRecovery::nextNotice() {
 
 Task<void> CrashRecovery::serveBesideCrashed(FuseChannel& channel, CallerStatus& callers) {
   channel.setFilter(FuseChannel::Filter([&callers](uint32_t opcode, int32_t tid) {
-    bool mayBeProbe = (opcode == FUSE_SETATTR || opcode == FUSE_REMOVEXATTR) && callers.killed(tid);
-    return mayBeProbe ? FuseChannel::Verdict::REFUSE : FuseChannel::Verdict::SERVE;
+    return mayBeOwnCall(opcode) && callers.killed(tid) ? FuseChannel::Verdict::REFUSE
+                                                       : FuseChannel::Verdict::SERVE;
   }));
   co_await nextNotice();
   channel.setFilter(nullptr);

@@ -64,6 +64,20 @@ MountFlags flagsOf(const MountOptions& options) {
   return flags;
 }
 
+const fuse_lowlevel_ops& tableOf(const MountOptions& options) {
+  return options.notifies() ? Notifier::table() : FuseOps::table();
+}
+
+NotifyOptions notifyOptionsOf(const MountOptions& options) {
+  NotifyOptions notify{options.findsWatches, options.notifyDirectories};
+  // People also write them with the mount point, so both readings count.
+  for (const auto& directory : options.notifyDirectories) {
+    if ((directory + "/").starts_with(options.mountpoint + "/"))
+      notify.directories.push_back(directory.substr(options.mountpoint.size()));
+  }
+  return notify;
+}
+
 VfsOptions vfsOptionsOf(const MountOptions& options, std::atomic<uint64_t>* sessionAt) {
   VfsOptions vfs{options.nameservers,
                  hostName(),
@@ -127,7 +141,7 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
       workers_(std::clamp(std::thread::hardware_concurrency(), 1U, kWorkersMax), "dfs-work"),
       vfs_(newVfs(env, vfsOptions())),
       ops_(*vfs_, env.clock.timer(), callers_),
-      channel_(io.unixEventPort, FuseOps::table(), &ops_, flagsOf(options)) {
+      channel_(io.unixEventPort, tableOf(options), &ops_, flagsOf(options)) {
   vfs_->setCallers(callers_);
   ops_.countedBy(channel_.requests());
   channel_.paceBy(ops_.pacer());
@@ -147,6 +161,10 @@ Mount::~Mount() noexcept(false) {
   // may hold it up for one of these. Then the Vfs goes, whose drops the invalidator was to make.
   ending_ = nullptr;
   ops_.stop();
+  if (notifier_.get() != nullptr) {
+    notifier_->end();
+    while (!notifier_->idle()) channel_.drain(kDrainMs);
+  }
   if (invalidator_.get() != nullptr) {
     invalidator_->end();
     while (!invalidator_->ended()) channel_.drain(kDrainMs);
@@ -172,7 +190,7 @@ void Mount::mountInKernel() {
   if (vfs_->isReadOnly() && !options_.readOnly) {
     auto flags = flagsOf(options_);
     flags.options.emplace_back("ro");
-    channel_.configure(FuseOps::table(), &ops_, flags);
+    channel_.configure(tableOf(options_), &ops_, flags);
   }
   makeInvalidator();
   channel_.onInit([this]() {
@@ -190,13 +208,20 @@ void Mount::makeInvalidator() {
   invalidator_->setRoot(vfs_->root());
   ops_.setProbe(invalidator_->probe());
   ops_.pacer().policy().setKernel(*invalidator_);
-  ops_.pacer().exempt([this](int32_t tid) { return invalidator_->probe().isOwnThread(tid); });
+  ops_.pacer().exempt([this](int32_t tid) {
+    return invalidator_->probe().isOwnThread(tid) ||
+           (notifier_.get() != nullptr && notifier_->isOwnThread(tid));
+  });
   if (recovers()) ops_.recordIn(recovery_->recorder());
 }
 
 void Mount::controlKernel(const MountLine& line) {
   device_ = makedev(line.major, line.minor);
   invalidator_->probe().mounted(line);
+  if (options_.notifies()) {
+    notifier_ = kj::heap<Notifier>(env_.clock, *vfs_, ops_, *invalidator_, line, channel_.device(),
+                                   notifyOptionsOf(options_));
+  }
   auto control = openFuseControl(line.minor);
   KJ_IF_MAYBE(fd, control) {
     ops_.serving().room.setBy(
@@ -221,7 +246,12 @@ Task<void> Mount::start() {
     if (!recovers()) startGuard();
     publishNote();
     offerDeputies();
+    startNotifier();
   }
+}
+
+void Mount::startNotifier() {
+  if (notifier_.get() != nullptr) notifier_->start(recovers() ? recovery_->recorder() : Recorder());
 }
 
 void Mount::startGuard() {
@@ -337,6 +367,7 @@ void Mount::replaceProgram(const std::string& program, int requester) {
   vfs_->transfer().save(saved.initClient());
   ops_.save(saved.initFuse());
   channel_.save(saved.getFuse());
+  if (notifier_.get() != nullptr) notifier_->save(saved.getFuse().initNotify());
   channel_.saveHeld(saved.getFuse());
   state.pass(saved.getFuse().getDeviceFd());
   saved.setGuardPageFd(state.pass(guard_.page()));
@@ -366,6 +397,7 @@ void Mount::restore(schema::MountState::Reader saved) {
   replyOnWorkers();
   vfs_->setKernel(*invalidator_);
   controlKernel(KJ_ASSERT_NONNULL(channel_.line()));
+  if (notifier_.get() != nullptr) notifier_->restore(fuse.getNotify());
   armRecovery();
   if (followsCrash_) return;
   note_.emplace(device_, geteuid());
@@ -384,6 +416,7 @@ Task<void> Mount::resume() {
     channel_.setFilter(nullptr);
   }
   offerDeputies();
+  startNotifier();
   watchSupervisor();
 }
 
@@ -403,6 +436,7 @@ void Mount::unmount() {
 Task<void> Mount::finish() {
   endSuccession();
   ops_.stop();
+  if (notifier_.get() != nullptr) notifier_->end();
   invalidator_->end();
   // If it is still in use, those who use it must hear that it is over, while everything is saved.
   ending_ = channel_.run().eagerlyEvaluate(

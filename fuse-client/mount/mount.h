@@ -9,6 +9,7 @@
 #include "common/program/http.h"
 #include "fuse-client/fuse/channel.h"
 #include "fuse-client/fuse/invalidator.h"
+#include "fuse-client/fuse/notify/notifier.h"
 #include "fuse-client/fuse/ops.h"
 #include "fuse-client/mount/cache_directory.h"
 #include "fuse-client/mount/crash_recovery.h"
@@ -58,6 +59,7 @@ class Mount {
   void replyOnWorkers();
   void makeInvalidator();
   void controlKernel(const MountLine& line);
+  void startNotifier();
   void startGuard();
   MountNote describe();  // from now on it answers kDescriptionName
   void publishNote();
@@ -85,6 +87,7 @@ class Mount {
   FuseOps ops_;
   FuseChannel channel_;
   kj::Own<Invalidator> invalidator_;    // null until it has a session
+  kj::Own<Notifier> notifier_;          // null without `-o notify`, and until it is mounted
   kj::Promise<void> ending_ = nullptr;  // answers what comes while finish() saves
   kj::Own<Deputies> deputies_;          // null unless users need them
   kj::Promise<void> offering_ = nullptr;

@@ -39,6 +39,8 @@ void toWire(const MountOptions& options, schema::MountState::Options::Builder to
   to.setZone(options.zone.c_str());
   to.setCacheDirectory(options.cacheDirectory.c_str());
   to.setCacheBytes(options.cacheBytes);
+  to.setFindsWatches(options.findsWatches);
+  saveTexts(options.notifyDirectories, to.initNotifyDirectories(options.notifyDirectories.size()));
   to.setEmbeddedData(options.embeddedData.c_str());
   to.setEmbeddedLockFd(options.embeddedLock);
   to.setLogLevel(options.log.level.c_str());
@@ -67,6 +69,8 @@ MountOptions fromWire(schema::MountState::Options::Reader from) {
   options.zone = from.getZone().cStr();
   options.cacheDirectory = from.getCacheDirectory().cStr();
   options.cacheBytes = from.getCacheBytes();
+  options.findsWatches = from.getFindsWatches();
+  for (auto text : from.getNotifyDirectories()) options.notifyDirectories.emplace_back(text.cStr());
   options.embeddedData = from.getEmbeddedData().cStr();
   options.embeddedLock = from.getEmbeddedLockFd();
   options.log.level = from.getLogLevel().cStr();

@@ -33,6 +33,8 @@ struct MountOptions {
   std::string zone;
   std::string cacheDirectory;  // absolute; empty: there is no disk cache
   uint64_t cacheBytes = kDiskCacheBytes;
+  bool findsWatches = false;                   // `notify`
+  std::vector<std::string> notifyDirectories;  // `notify=DIR`, from the mount's root
 
   // What main() has set up, for the program that takes over.
   LogOptions log;
@@ -40,6 +42,7 @@ struct MountOptions {
   int embeddedLock = -1;  // EmbeddedCluster::user
   int supervisor = -1;    // the socket of forkWorker()
 
+  bool notifies() const { return findsWatches || !notifyDirectories.empty(); }
   uint32_t maxRead() const;  // of fuseOptions; 0: none
 };
 

@@ -72,6 +72,7 @@ Task<Outcome<Vfs::Created>> FileCreator::createOrOpen(InodeId parent, std::strin
       if (sqlite_.refuses(caller.process, parent, name)) co_return Errno::IO;  // lost meanwhile
       counted.keep();
       file->kernel().created(attr);
+      if ((flags & O_ACCMODE) != O_RDONLY) file->noteChanged();
       co_return Created{attr, openFiles_.newHandle(kj::mv(file), flags, caller)};
     }
     if (applied.err != Errno::EXIST) co_return applied.err;

@@ -101,10 +101,12 @@ Task<Outcome<Attr>> Lookups::lookupEntry(InodeId parent, std::string name, bool 
   }
 }
 
-Task<bool> Lookups::isNameOf(EntryName name, InodeId ino) {
+Task<Outcome<bool>> Lookups::isNameOf(EntryName name, InodeId ino) {
   KJ_IF_MAYBE(known, cache_.lookup(name.directory, name.name)) co_return *known == ino;
   auto found = co_await fetch(name.directory, kj::mv(name.name), true);
-  co_return found.err == Errno::OK&& found.attr.ino == ino;
+  if (found.err == Errno::NO_ENT || found.err == Errno::STALE) co_return false;
+  if (found.err != Errno::OK) co_return found.err;
+  co_return found.attr.ino == ino;
 }
 
 Task<Outcome<Attr>> Lookups::lookupSelf(InodeId ino) {

@@ -25,7 +25,7 @@ class Lookups {
   KJ_DISALLOW_COPY(Lookups);
 
   kj::Promise<Outcome<Attr>> lookup(InodeId parent, std::string name, bool saved = false);
-  Task<bool> isNameOf(EntryName name, InodeId ino);  // counts no lookup
+  Task<Outcome<bool>> isNameOf(EntryName name, InodeId ino);  // counts no lookup
   Task<Outcome<std::string>> readlink(InodeId ino);
 
  private:

@@ -6,7 +6,7 @@ namespace dfs {
 
 OpenFiles::OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, FileTable& files,
                      Locks& locks, SqliteFence& sqlite, Attributes& attributes,
-                     AttributeSetter& setter, const VfsOptions& options)
+                     AttributeSetter& setter, WriteReporter& reporter, const VfsOptions& options)
     : session_(session),
       kernel_(kernel),
       accesses_(accesses),
@@ -15,6 +15,7 @@ OpenFiles::OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, 
       sqlite_(sqlite),
       attributes_(attributes),
       setter_(setter),
+      reporter_(reporter),
       directIo_(options.directIo),
       parallelDirectWrites_(options.parallelDirectWrites) {}
 
@@ -76,7 +77,14 @@ Task<Outcome<Vfs::Opened>> OpenFiles::openInKernel(InodeId ino, int flags, Calle
 }
 
 kj::Promise<Errno> OpenFiles::release(FileHandle handle) {
-  if (!files_.close(handle)) return Errno::INVAL;
+  auto* open = files_.findHandle(handle);
+  if (open == nullptr) return Errno::INVAL;
+  auto file = kj::addRef(*open->file);
+  bool couldWrite = (open->flags & O_ACCMODE) != O_RDONLY;
+  bool isWhole = !files_.hasFailed(handle) && !locks_.holders().lost(handle) &&
+                 file->errors().of(handle) == Errno::OK;
+  files_.close(handle);
+  if (couldWrite && !files_.closing()) reporter_.closed(*file, isWhole);
   return locks_.release(handle).then([]() { return Errno::OK; });
 }
 

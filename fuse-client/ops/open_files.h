@@ -10,6 +10,7 @@
 #include "fuse-client/file/sqlite_fence.h"
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/accesses.h"
+#include "fuse-client/ops/write_reporter.h"
 #include "fuse-client/remote/session.h"
 
 namespace dfs {
@@ -29,7 +30,7 @@ class OpenFiles {
  public:
   OpenFiles(Session& session, KernelCache& kernel, Accesses& accesses, FileTable& files,
             Locks& locks, SqliteFence& sqlite, Attributes& attributes, AttributeSetter& setter,
-            const VfsOptions& options);
+            WriteReporter& reporter, const VfsOptions& options);
   KJ_DISALLOW_COPY(OpenFiles);
 
   using Opened = Vfs::Opened;
@@ -45,6 +46,7 @@ class OpenFiles {
     return call.attach(locks_.holders().beginCall(handle));
   }
   void noteRead(const ResolvedHandle& open);  // for the access time, unless it has O_NOATIME
+  void noteWritten(File& file) { reporter_.written(file); }
 
  private:
   using Which = PendingIo::Which;
@@ -59,6 +61,7 @@ class OpenFiles {
   SqliteFence& sqlite_;
   Attributes& attributes_;
   AttributeSetter& setter_;
+  WriteReporter& reporter_;
   const bool directIo_;
   const bool parallelDirectWrites_;
 };

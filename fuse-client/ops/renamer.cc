@@ -73,8 +73,13 @@ Task<Errno> Renamer::sendRename(InodeId fromParent, std::string fromName, InodeI
   });
   advancePast(session_.clock(), applied);
   noteLinks(files_, applied);
-  if (applied.err == Errno::OK)
-    kernel_.inodes().named(moved.orDefault(InodeId()), toParent, toName);
+  if (applied.err == Errno::OK) {
+    // The kernel moves what it has cached, whatever this client's cache knows.
+    auto source = kernel_.inodes().at({fromParent, fromName}),
+         target = kernel_.inodes().at({toParent, toName});
+    kernel_.inodes().named(moved.orDefault(source), toParent, toName);
+    if ((flags & kExchange) != 0) kernel_.inodes().named(target, fromParent, fromName);
+  }
   auto tell = [this](InodeId from, InodeId to, const std::string& name) {
     auto ino = cache_.lookup(to, name);
     KJ_IF_MAYBE(known, ino) kernel_.inodes().named(*known, to, name);
@@ -82,7 +87,8 @@ Task<Errno> Renamer::sendRename(InodeId fromParent, std::string fromName, InodeI
   };
   tell(fromParent, toParent, toName);
   if ((flags & kExchange) != 0) tell(toParent, fromParent, fromName);
-  if (applied.err == Errno::OK) kernel_.inodes().removeAlias({fromParent, fromName});
+  if (applied.err == Errno::OK && (flags & kExchange) == 0)
+    kernel_.inodes().removeAlias({fromParent, fromName});
   KJ_IF_MAYBE(ino, moved) co_await kernel_.invalidateFile(*ino);
   KJ_IF_MAYBE(answer, applied.response) {
     // Programs save a file by its fsync and this rename, and few sync the directory too.

@@ -65,7 +65,9 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
   if (part.get() != nullptr) request.growth = part->growth();
   bool old = open->outlivedSession;
   return writer_.write(kj::mv(request))
-      .then([old, bytes, own = kj::mv(part)](Result&& result) mutable -> Result {
+      .then([this, old, bytes, own = kj::mv(part),
+             file = kj::addRef(open->file)](Result&& result) mutable -> Result {
+        if (result.ok()) openFiles_.noteWritten(*file);
         auto part = kj::mv(own);  // ends before the kernel has its answer
         if (old && result.err() == Errno::STALE) return Errno::IO;  // S3
         if (part.get() != nullptr && result.ok() && *result == bytes) part->succeeded();
@@ -91,6 +93,7 @@ kj::Promise<Errno> WriteCalls::fallocate(FileHandle handle, SpaceChange change, 
   return work.then([=, this, file = kj::addRef(open->file)](Errno err) mutable {
     if (err == Errno::IO && file->lease().suspensions() != suspensions)  // G17
       return fallocate(handle, change, offset, bytes, keepSize, kj::mv(unprivileged));
+    if (err == Errno::OK) openFiles_.noteWritten(*file);
     if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
     kj::Promise<Errno> published = syncer_.fsync(file->ino(), false);
     return published.then([losses, file = kj::mv(file)](Errno result) {
@@ -133,7 +136,9 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::copyRange(FileHandle from, uint64_t f
   auto before = suspensions();
   kj::Promise<Result> work = copier_.copyRange(kj::mv(copy));
   work = openFiles_.underLocks(from, openFiles_.underLocks(to, kj::mv(work)));
-  return work.then([=, this, now = kj::mv(suspensions)](Result&& copied) mutable {
+  return work.then([=, this, now = kj::mv(suspensions),
+                    file = kj::addRef(target->file)](Result&& copied) mutable {
+    if (copied.ok() && *copied != 0) openFiles_.noteWritten(*file);
     if (copied.err() != Errno::IO || now() == before) return kj::Promise<Result>(kj::mv(copied));
     return copyRange(from, fromOffset, to, toOffset, bytes, kj::mv(unprivileged));  // G17
   });
@@ -148,6 +153,7 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::cloneKept(InodeId from, uint64_t snap
   if (!target.ok()) return Result(target.err());
   if (auto err = writeRefusal(*target); err != Errno::OK) return Result(err);
   if (fromOffset % rows.blockBytes() != 0 || toOffset % rows.blockBytes() != 0) return Result(0U);
+  target->file.noteChanged();
   auto work =
       copier_.cloneFromHistory({from, snapshot, kj::mv(rows)}, fromOffset, kj::addRef(target->file),
                                toOffset, bytes, {kj::mv(unprivileged), target->lockEra});

@@ -89,6 +89,7 @@ const std::map<std::string, Plain>& plainWords() {
       {"nodiratime", [](Reading& r) { r.a.mount.accessTimesOfDirectories = false; }},
       {"recover", [](Reading& r) { r.a.crashesPerMinute = kCrashesPerMinute; }},
       {"norecover", [](Reading& r) { r.a.crashesPerMinute = 0; }},
+      {"notify", [](Reading& r) { r.a.mount.findsWatches = true; }},
       {"remount", [](Reading& r) { r.a.remount = true; }},
       // These the kernel takes besides.
       {"sync", [](Reading& r) { takeNames(r, "sync", schema::Names::DURABLE); }},
@@ -119,6 +120,8 @@ const std::map<std::string, Valued>& valuedWords() {
        [](Reading& r, const std::string& value) { r.a.mount.cacheBytes = mountBytesOf(value); }},
       {"recover",
        [](Reading& r, const std::string& value) { r.a.crashesPerMinute = mountCountOf(value); }},
+      {"notify",
+       [](Reading& r, const std::string& value) { r.a.mount.notifyDirectories.push_back(value); }},
       {"data", [](Reading& r, const std::string& value) { r.a.embedded.data = value; }},
       {"log_file", [](Reading& r, const std::string& value) { r.a.mount.log.file = value; }},
       {"log_level", [](Reading& r, const std::string& value) { r.a.mount.log.level = value; }},
@@ -175,6 +178,8 @@ std::vector<std::string> lasting(const MountOptions& m) {
     words.push_back("cache=" + m.cacheDirectory);
     words.push_back("cache_size=" + std::to_string(m.cacheBytes));
   }
+  if (m.findsWatches) words.emplace_back("notify");
+  for (const auto& directory : m.notifyDirectories) words.push_back("notify=" + directory);
   if (!m.http.empty()) words.push_back("http=" + m.http);
   if (!m.zone.empty()) words.push_back("zone=" + m.zone);
   if (m.snapName != kSnapName) words.push_back("snapdir=" + m.snapName);

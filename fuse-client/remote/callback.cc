@@ -57,6 +57,12 @@ kj::Promise<void> Session::CallbackServer::accessed(AccessedContext context) {
   return kj::READY_NOW;
 }
 
+kj::Promise<void> Session::CallbackServer::watchedChanged(WatchedChangedContext context) {
+  session_.hasWatchers_ = true;
+  ++session_.watchedVersion_;
+  return kj::READY_NOW;
+}
+
 kj::Promise<void> Session::CallbackServer::prepareHandover(PrepareHandoverContext context) {
   if (!isCurrent()) return kj::READY_NOW;
   return session_.listener_->prepareHandover();

@@ -21,6 +21,7 @@ class Session::CallbackServer final : public schema::Callback::Server {
   kj::Promise<void> breakLocks(BreakLocksContext context) override;
   kj::Promise<void> recallLocks(RecallLocksContext context) override;
   kj::Promise<void> report(ReportContext context) override;
+  kj::Promise<void> watchedChanged(WatchedChangedContext context) override;
   kj::Promise<void> prepareHandover(PrepareHandoverContext context) override;
 
  private:

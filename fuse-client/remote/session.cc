@@ -187,6 +187,7 @@ Task<bool> Session::attachOnce() {
   co_await listener_->attaching();
   if (ending_) co_return false;
   isAttaching_ = true;
+  hasWatchers_ = false;  // a hint may overtake the reply
   auto request = nameServer.attachRequest();
   request.setRemembers(attachTries_);
   request.setSession(id_.value);
@@ -272,6 +273,8 @@ Task<bool> Session::attachOnce() {
                      .ordersLinks = answer.getOrdersLinks(),
                      .publishesMany = answer.getPublishesMany(),
                      .commitsAccess = answer.getCommitsAccess()};
+  hasWatchers_ = hasWatchers_ || answer.getHasWatchers();
+  ++watchedVersion_;
   delaysNames_ = answer.getDelaysNames();
   listener_->attached(delaysNames_ && answer.getTakesOrdered());
   fresh_ = false;

@@ -104,6 +104,8 @@ class Session {
   bool delays() const { return delaysNames_; }  // metadata reaches its disk after the reply (Y9)
   const LeaderFeatures& leader() const { return leaderFeatures_; }
   const SessionOptions& options() const { return options_; }
+  uint64_t watchedVersion() const { return hasWatchers_ ? watchedVersion_ : 0; }
+  // Moves when Session.watched may answer differently (W5). 0: nothing is watched.
   ChainWaits& chainWaits() { return chainWaits_; }
   const Restrictions& restrictions() const { return restrictions_; }  // of this machine
   InodeId top() const { return restrictions_.subtree ? restrictions_.subtree : kRootInode; }
@@ -200,6 +202,8 @@ class Session {
   Moment term_;
   bool delaysNames_ = false;
   LeaderFeatures leaderFeatures_;
+  bool hasWatchers_ = false;
+  uint64_t watchedVersion_ = 0;
   Restrictions restrictions_;
   Lockout lockout_;
   kj::Maybe<schema::Session::Client> capability_;

@@ -37,8 +37,9 @@ enum class RecordKind : uint32_t {
   DIRECTORY,         // Directory; the node
   NEWEST_NODE,       // Lookups; the inode
   PROBE_LOOKUPS,     // Lookups; the node
+  NOTIFY,            // Notify
 };
-inline constexpr size_t kRecordKinds = static_cast<size_t>(RecordKind::PROBE_LOOKUPS) + 1;
+inline constexpr size_t kRecordKinds = static_cast<size_t>(RecordKind::NOTIFY) + 1;
 
 class RecoveryTable {
  public:

@@ -298,7 +298,9 @@ struct VfsOptions {
 using FileHandle = uint64_t;  // an open file; never 0
 using DirHandle = uint64_t;
 
+class ChangeFeed;
 class IntegrityChecks;
+class KernelEntries;
 class LoadLimits;
 class LoadThrottle;
 class Offsite;
@@ -480,6 +482,11 @@ class Vfs {
   virtual Offsite& offsite() { KJ_UNIMPLEMENTED("this file system has no mirrors"); }
   virtual LoadLimits& loadLimits() { KJ_UNIMPLEMENTED("this file system has no load limits"); }
   virtual IntegrityChecks& integrity() { KJ_UNIMPLEMENTED("this file system has no stores"); }
+  virtual ChangeFeed& changes() { KJ_UNIMPLEMENTED("this file system has no change feed"); }
+  virtual KernelEntries& kernelEntries() { KJ_UNIMPLEMENTED("this file system has no kernel"); }
+  virtual bool hasClosesInFlight() { return false; }
+  virtual kj::Promise<void> closesReported() { return kj::READY_NOW; }
+  // A change that waits for this first follows earlier closes of watched files in the change feed (W5). The wait is brief.
 
   // --- the mount
   virtual void setKernel(KernelCaches& kernel) = 0;  // once its features are known

@@ -69,7 +69,7 @@ void groupVerbs(CLI::App& app) {
         {"status", "health", "where", "top", "stats", "why", "locks", "bench", "version", "help"});
   group("Administration commands", {"fsck", "lost", "set-aside", "give-up-disk", "node", "classes",
                                     "group", "upgrade", "replicas", "scrub", "limit"});
-  group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir"});
+  group("File commands", {"put", "get", "ls", "cat", "info", "cp", "mv", "rm", "mkdir", "watch"});
   group("Trash and version commands", {"trash", "log", "restore", "keep"});
   group("Quota, policy and snapshot commands", {"du", "quota", "policy", "snapshot"});
   group("Mount commands", {"sync", "warm", "remount", "umount"});

@@ -77,6 +77,7 @@ constexpr CommandRow kCommands[] = {
     {"mv", PathScope::PATH},
     {"rm", PathScope::PATH},
     {"mkdir", PathScope::PATH},
+    {"watch", PathScope::PATH},
     {"trash ls", PathScope::PATH},
     {"trash restore", PathScope::PATH},
     {"trash purge", PathScope::PATH, Consent::PLAN},

@@ -1,8 +1,11 @@
 // The command lines of the verbs on files and on their past. tools/files does their work.
 
+#include "common/program/command_failure.h"
+#include "common/program/config.h"
 #include "common/text/time_text.h"
 #include "tools/admin/confirmation.h"
 #include "tools/dfs/file_verb.h"
+#include "tools/files/watch.h"
 
 namespace dfs {
 namespace {
@@ -40,6 +43,25 @@ void addReading(Tool& tool) {
   info.operands("Files or directories")->required();
   info.offerAt();
   info.offerJson();
+}
+
+void addWatch(Tool& tool) {
+  auto& watch = addVerb(
+      tool,
+      tool.app.add_subcommand("watch", "Print the changes in a directory tree as they happen"),
+      watchTree, Effect::READS, "dfs watch /mnt/dfs/inbox --json");
+  watch.oneDirectory();
+  watch.option("--since", watch.since, "CURSOR", "Resume after the event with this cursor");
+  watch.flag("--once", watch.once, "Print what has happened since the cursor, and exit");
+  watch.flag("--cursors", watch.cursors, "Begin each line with its cursor");
+  watch.flag("--json", watch.json, "Print a JSON object on each line");
+  watch.prepare = [&watch]() {
+    if (!watch.since.empty() && !parseCursor(watch.since))
+      failCommand(
+          kExitUsage,
+          watch.since +
+              " is not a cursor; use one that `dfs watch --json` or `--cursors` has printed");
+  };
 }
 
 void offerTarget(FileVerb& verb) {
@@ -121,6 +143,7 @@ void addTrash(Tool& tool) {
 void addFiles(Tool& tool) {
   addReading(tool);
   addChanging(tool);
+  addWatch(tool);
 }
 
 void addPast(Tool& tool) {

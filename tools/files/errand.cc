@@ -10,13 +10,13 @@ namespace dfs {
 namespace {
 
 constexpr const char* kForm = "errand 1";  // changes with the number or the fields of a step
-constexpr FileStep kSteps[] = {listFiles,         describeFile, printFile,       listVersions,
-                               listTrash,         restoreFile,  purgeTrash,      keepPast,
-                               showUsage,         setQuota,     showQuota,       listQuotas,
-                               listSnapshots,     takeSnapshot, deleteSnapshot,  revertToSnapshot,
-                               scheduleSnapshots, holdSnapshot, releaseSnapshot, diffSnapshots,
-                               setPolicy,         showPolicy,   listPolicies,    removePolicy,
-                               applyPolicies,     awaitPolicies};
+constexpr FileStep kSteps[] = {listFiles,         describeFile,  printFile,       listVersions,
+                               listTrash,         restoreFile,   purgeTrash,      keepPast,
+                               showUsage,         setQuota,      showQuota,       listQuotas,
+                               listSnapshots,     takeSnapshot,  deleteSnapshot,  revertToSnapshot,
+                               scheduleSnapshots, holdSnapshot,  releaseSnapshot, diffSnapshots,
+                               setPolicy,         showPolicy,    listPolicies,    removePolicy,
+                               applyPolicies,     awaitPolicies, watchTree};
 
 ptrdiff_t numberOf(FileStep step) {
   return std::ranges::find(kSteps, step) - kSteps;
@@ -86,6 +86,7 @@ void eachField(auto& coder, Errand& errand) {
   if (errand.step == diffSnapshots) coder.fields(o.otherSnapshot, o.nulTerminated);
   if (numberOf(errand.step) < numberOf(setPolicy)) return;
   coder.fields(o.replicas, o.storageClass, o.roundBytes, o.timeoutSec);
+  if (errand.step == watchTree) coder.fields(o.since, o.once, o.cursors);
 }
 
 void eachOptionalField(auto& coder, Errand& errand) {

@@ -22,6 +22,9 @@ struct FileOptions {
   bool parents = false;                                                                  // mkdir
   std::optional<uint32_t> mode;
 
+  std::string since;  // watch: a cursor
+  bool once = false, cursors = false;
+
   std::optional<Operand> target;  // mv, cp, restore
   bool yes = false;               // purge
   Time before;
@@ -56,6 +59,7 @@ using FileStep = Task<void> (*)(Job& job, const FileOptions& options, Operand op
 Task<void> listFiles(Job& job, const FileOptions& options, Operand operand);
 Task<void> describeFile(Job& job, const FileOptions& options, Operand operand);
 Task<void> printFile(Job& job, const FileOptions& options, Operand operand);
+Task<void> watchTree(Job& job, const FileOptions& options, Operand operand);
 
 Task<void> removeFile(Job& job, const FileOptions& options, Operand operand);
 Task<void> moveFile(Job& job, const FileOptions& options, Operand operand);

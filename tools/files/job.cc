@@ -52,7 +52,7 @@ Task<void> Job::each(Step step, bool json) {
     if (failures_ == before) succeeded();
   }
   if (isPlanOnly_) records_.markPlanOnly();
-  if (json) co_await print(records_.end());
+  if (json && hasList_) co_await print(records_.end());
   if (!isPlanOnly_) co_return;
   auto saying = remote_.files().run([json]() { sayPlanOnly(json); });
   co_await kj::mv(saying);

@@ -49,6 +49,7 @@ class Job {
   const char* paragraph() const { return printed_ ? "\n" : ""; }  // what begins one
 
   void endsAsPlan() { isPlanOnly_ = true; }  // each() then says that nothing was changed
+  void endsWithoutList() { hasList_ = false; }  // its JSON is not that of records()
   void succeeded() { succeeded_ = true; }
   void failed(int exitCode, const std::string& sentence);
   int exitCode() const;  // partial if something went well too, else that of the first failure
@@ -60,7 +61,8 @@ class Job {
   OwnerNames owners_;
   JsonList records_;
   std::set<std::string> targets_;
-  bool succeeded_ = false, printed_ = false, outputBroken_ = false, isPlanOnly_ = false;
+  bool succeeded_ = false, printed_ = false, outputBroken_ = false, isPlanOnly_ = false,
+       hasList_ = true;
   int firstCode_ = 0;
   uint64_t failures_ = 0;
 };

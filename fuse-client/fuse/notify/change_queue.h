@@ -1,0 +1,41 @@
+#pragma once
+// The changes that wait for their echo, and whether they come so fast that echoing would slow their writer (W9).
+//
+// Thread: the loop's. Owner: Notifier. Times are the Notifier's.
+
+#include "fuse-client/fuse/notify/watch_table.h"
+
+#include <deque>
+
+namespace dfs {
+
+class ChangeQueue {
+ public:
+  struct Entry {
+    Change change;
+    ChangeStamp stamp;
+  };
+
+  bool empty() const { return entries_.empty(); }
+  bool isFull() const { return bytes_ >= kBytesMax; }
+  const Entry& front() const { return entries_.front(); }
+  void push(Entry entry, kj::TimePoint now);
+  void pop();
+  void dropAfter(ChangePosition position);  // they will be read again
+
+  bool isStorm(kj::TimePoint now);
+  // False once the storm has lasted 30 s or filled the queue, until it ends.
+
+  static constexpr size_t kBytesMax = 96U << 20;
+
+ private:
+  void advance(kj::TimePoint now);
+
+  std::deque<Entry> entries_;
+  size_t bytes_ = 0;
+  kj::TimePoint periodBegan_ = kj::origin<kj::TimePoint>();
+  size_t arrivals_ = 0, arrivalsBefore_ = 0;  // in this period and the last
+  std::optional<kj::TimePoint> stormBegan_;
+};
+
+}  // namespace dfs
