@@ -34,6 +34,7 @@ case ${1:-} in
     [ "$1" = --tests ] || packages+=(mmdebstrap podman podman-compose runc netavark aardvark-dns iptables nftables)
     command -v promtool > /dev/null || packages+=(promtool)
     packages+=(chromium chromium-driver python3-selenium unzip libnss-sss)
+    packages+=(inotify-tools entr python3-watchdog nodejs)
     [ "$1" = --tests ] || packages+=(qemu-system-x86 kmod systemd samba samba-vfs-modules smbclient faketime)
     ;;
   *)
