@@ -75,7 +75,7 @@ struct Command {
 }
 
 struct FileNote {
-  # What the sender's programs did to a file before this command. It changes no state, and only enters the change feed (W4).
+  # What the sender's programs did to a file before this command. It changes no state, and only enters the change feed (I4).
   ino @0 :UInt64;
   kind @1 :Kind;
   ageMs @2 :UInt32;          # it happened at least so long before the command was sent
@@ -337,7 +337,7 @@ struct Publish {
   tellsHoles @8 :Bool;       # otherwise each row keeps the holes of the one that it replaces. Below format 9 there are none
   relocates @9 :Bool;        # the same bytes in other blocks: no time moves, and it is no write (J7). Ignored below format 15
   accessed @10 :T.Time;      # if present, the holder has read the file then (M11). Ignored below format 17
-  # For the change feed alone (W4):
+  # For the change feed alone (I4):
   isNoted @11 :Bool;         # a FileNote has reported these writes
   closed @12 :Bool;          # its last writer has closed the file, and this commits all of it
   ageMs @13 :UInt32;         # of the last write or close, as in FileNote

@@ -384,9 +384,9 @@ interface Session {
   # At most kPublishesPerCallMax calls of apply() with a Publish, which do not depend on each other. Not for restricted clients.
 
   changes @58 (query :ChangeQuery, unconfirmed :Bool) -> (err :T.Errno, changes :List(Change), next :ChangeCursor, isGap :Bool, isAtEnd :Bool);
-  # The change feed (W), as in fuse-client/vfs/changes.h. The query stays the session's subscription until the next one.
+  # The change feed (I), as in fuse-client/vfs/changes.h. The query stays the session's subscription until the next one.
   watched @59 (root :UInt64) -> (err :T.Errno, inodes :List(UInt64), trees :List(UInt64), all :Bool);
-  # What other sessions subscribe to, for a writer whose tree begins at `root` (W5). inodes: files, and directories whose entries count.
+  # What other sessions subscribe to, for a writer whose tree begins at `root` (I5). inodes: files, and directories whose entries count.
 }
 
 struct ChangeCursor {

@@ -102,7 +102,7 @@ class File final : public kj::Refcounted {
   bool isOpenForWrite() const { return kernel_->isOpenForWrite(); }
   bool mayBeMapped() const { return kernel_->mayBeMapped(); }
 
-  // --- the change feed (W4)
+  // --- the change feed (I4)
   WriteReport& report() { return report_; }
   void noteChanged() { report_.changed(losses_, side_.clock.bootMs()); }
   std::optional<WriteReport::Close> pendingClose() {

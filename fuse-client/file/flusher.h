@@ -42,7 +42,7 @@ class Flusher final : public QuotaCredits::Listener {
   // Before the file gets a name (O3): also across the end of a session. Fails for a loss that no fsync of it has reported.
   Task<Errno> makeDurable(kj::Own<File> file, bool dataOnly);
   // The writes that are done, and the metadata changes before them.
-  void noteCloseIfCommitted(File& file);  // for the change feed (W4)
+  void noteCloseIfCommitted(File& file);  // for the change feed (I4)
   bool hasNoteOfClose(InodeId ino) { return mutations_.notes().hasCloseOf(ino); }
   Task<void> sendNotes() {
     return mutations_.sendNotes();

@@ -1,5 +1,5 @@
 #pragma once
-// What the change feed has yet to learn about one file's writes and closes (W4).
+// What the change feed has yet to learn about one file's writes and closes (I4).
 //
 // Thread: the loop's; a value. Owner: File. `changes` and `losses` are the File's counts, and times are bootMs.
 // Invariant: a close stays pending until it is reported, unless a write before it was lost.

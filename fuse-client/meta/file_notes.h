@@ -1,5 +1,5 @@
 #pragma once
-// Writes and closes that the change feed has yet to hear of (W4). They travel with the next command, which keeps them in order with it.
+// Writes and closes that the change feed has yet to hear of (I4). They travel with the next command, which keeps them in order with it.
 //
 // Thread: the loop's. Owner: Mutations.
 // Invariant: a note stays here until a command that carried it has succeeded, or it is dropped.

@@ -1,5 +1,5 @@
 #pragma once
-// Which files the change feed's subscribers watch, as far as a writer needs to know (W5). A wrong answer costs time or order, but no
+// Which files the change feed's subscribers watch, as far as a writer needs to know (I5). A wrong answer costs time or order, but no
 // change is lost by it.
 //
 // Thread: the loop's. Owner: WriteReporter.

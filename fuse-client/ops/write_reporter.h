@@ -1,5 +1,5 @@
 #pragma once
-// Decides when the change feed hears of writes and closes (W4, W5). For a file that nobody watches it adds no commit, and at most one
+// Decides when the change feed hears of writes and closes (I4, I5). For a file that nobody watches it adds no commit, and at most one
 // command in each sweep. A watched file's writes are noted at once, and it is committed when it is closed.
 //
 // Thread: the loop's. Owner: Client.

@@ -105,7 +105,7 @@ class Session {
   const LeaderFeatures& leader() const { return leaderFeatures_; }
   const SessionOptions& options() const { return options_; }
   uint64_t watchedVersion() const { return hasWatchers_ ? watchedVersion_ : 0; }
-  // Moves when Session.watched may answer differently (W5). 0: nothing is watched.
+  // Moves when Session.watched may answer differently (I5). 0: nothing is watched.
   ChainWaits& chainWaits() { return chainWaits_; }
   const Restrictions& restrictions() const { return restrictions_; }  // of this machine
   InodeId top() const { return restrictions_.subtree ? restrictions_.subtree : kRootInode; }

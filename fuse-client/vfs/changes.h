@@ -52,7 +52,7 @@ class ChangeFeed {
 };
 
 class KernelEntries {
-  // What `-o notify` must know and do to raise events on the kernel's own inodes (W6 to W9).
+  // What `-o notify` must know and do to raise events on the kernel's own inodes (I6 to I9).
  public:
   virtual ~KernelEntries() noexcept(false) = default;
 

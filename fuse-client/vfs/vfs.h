@@ -486,7 +486,7 @@ class Vfs {
   virtual KernelEntries& kernelEntries() { KJ_UNIMPLEMENTED("this file system has no kernel"); }
   virtual bool hasClosesInFlight() { return false; }
   virtual kj::Promise<void> closesReported() { return kj::READY_NOW; }
-  // A change that waits for this first follows earlier closes of watched files in the change feed (W5). The wait is brief.
+  // A change that waits for this first follows earlier closes of watched files in the change feed (I5). The wait is brief.
 
   // --- the mount
   virtual void setKernel(KernelCaches& kernel) = 0;  // once its features are known

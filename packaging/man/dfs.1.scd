@@ -785,6 +785,21 @@ Creates directories.
 *-m*, *--mode* _MODE_
 	The mode, in octal; the umask does not apply.
 
+# DFS WATCH PLACE
+
+Prints the changes that any machine makes in a directory tree, one per line, until it is interrupted: created, written, closed, moved,
+exchanged, changed, removed, or rescan if changes were missed and the directory must be listed again. After closed, the file is complete on
+every machine. It prints only names that you could list. If the directory is removed or moved, the exit code is 4.
+
+*--since* _CURSOR_
+	Resume after the line that carried this cursor.
+
+*--once*
+	Exit when no change is left to print.
+
+*--cursors*
+	Start each line with its cursor. With *--json* every line has one.
+
 # HISTORY
 
 The commands from *trash* to *keep* work on deleted files and old versions. *dfs-past*(7) says what is kept, for how long, and who may

@@ -73,6 +73,10 @@ lets a machine's first mount succeed while one is down.
 	as current as without it, and still need the cluster. Mounts may share a directory and its size. *dfs warm* fills the cache.
 	Its index and its queue of writes take up to three eighths of *mem* in addition.
 
+*notify*, *notify=*_DIR_
+	Raise inotify events for the changes of other machines too. The mount finds its programs' watches in /proc. If it cannot see them,
+	name each watched tree as _DIR_, a path from the mount's root. A read-only mount raises no events.
+
 *recover*, *recover=*_N_, *norecover*
 	After a crash or kill of *dfs-mount*, start a new process that takes over the mount, up to _N_ times a minute (3). Working directories,
 	clean open files and locks keep working. Unsynced writes are lost: the log names their files, and their descriptors fail with EIO

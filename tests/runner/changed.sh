@@ -27,6 +27,7 @@ seed_program() { # KIND
   case $1 in
     ColdSteps) echo dfs_sim_cold_test ;;
     Suspensions) echo dfs_sim_classes_test ;;
+    Changes) echo dfs_sim_trees_test ;;
     *) echo dfs_sim_seeds_test ;;
   esac
 }

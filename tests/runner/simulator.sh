@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Runs the simulator: its scripted histories, and seeds of each kind. The functions named *_jobs print lines for side_by_side.
-seed_kinds=(Promises Group Pages Replays Placement Suspensions Cold{Data,Group,Pages,Replays,Steps})
+seed_kinds=(Promises Group Pages Replays Placement Suspensions Changes Cold{Data,Group,Pages,Replays,Steps})
 
 simulator_command() { # PRESET PROGRAM
   # Large pages that are never given back make it a sixth faster: it fills and drops much memory.

@@ -23,6 +23,10 @@ M15-small-files-match-too	fuse-client/disk_cache/cached_reader.cc	one.wrong.empt
 M8-a-listed-file-is-dropped	nameserver/session/leases/watches.cc	if (one.name.empty()) addRecordsFor(one.ino);	if (!BROKEN && one.name.empty()) addRecordsFor(one.ino);
 M8-a-changed-file-has-its-own-record	nameserver/session/leases/directory_watches.cc	if (own == directories_.end() || isExcluded(file))	if (own == directories_.end() || (!BROKEN && isExcluded(file)))
 M11-times-are-announced	nameserver/session/leases/watches.cc	if (id != by) concerned[id].push_back(time);	if (!BROKEN && id != by) concerned[id].push_back(time);
+I1-a-gap-is-reported	nameserver/session/calls/change_service.cc	results.setIsGap(isGap);	results.setIsGap(!BROKEN && isGap);
+I2-paths-of-the-moment	nameserver/meta/changes/directory_sights.cc	if (const auto* former = log_.formerly(directory, number_))	if (const auto* former = BROKEN ? nullptr : log_.formerly(directory, number_))
+I3-only-what-he-could-list	nameserver/meta/changes/directory_sights.cc	if (!viewer_.user) return true;	if (BROKEN || !viewer_.user) return true;
+I4-closed-means-committed	fuse-client/file/flusher.cc	if (!close || file.isWritten() ||	if (!close || (!BROKEN && file.isWritten()) ||
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ &&	return (BROKEN || keep.getCount() >= heard_) &&
 Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	if (chains.empty()) co_return Errno::OK;	if (BROKEN) file.contents_.endSync({}); if (BROKEN || chains.empty()) co_return Errno::OK;
 Y13-a-loss-rolls-the-file-back	fuse-client/file/flusher.cc	file.rollBack();	if (!BROKEN) file.rollBack();

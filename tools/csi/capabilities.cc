@@ -14,7 +14,7 @@ using AccessMode = v1::VolumeCapability::AccessMode;
 constexpr const char* kAllowedOptions =
     "ro rw hard soft timeo= mem= cache= cache_size= snapdir= atime noatime relatime strictatime "
     "diratime nodiratime "
-    "parallel_direct_writes recover recover= norecover "
+    "parallel_direct_writes recover recover= norecover notify notify= "
     "suid nosuid dev nodev exec noexec symfollow nosymfollow sync dirsync async";
 
 }  // namespace

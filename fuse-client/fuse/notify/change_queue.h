@@ -1,5 +1,5 @@
 #pragma once
-// The changes that wait for their echo, and whether they come so fast that echoing would slow their writer (W9).
+// The changes that wait for their echo, and whether they come so fast that echoing would slow their writer (I9).
 //
 // Thread: the loop's. Owner: Notifier. Times are the Notifier's.
 

@@ -1,5 +1,5 @@
 #pragma once
-// One system call by which the mount makes the kernel raise an event, and what its thread is to find on the way (W7).
+// One system call by which the mount makes the kernel raise an event, and what its thread is to find on the way (I7).
 //
 // A *ghost* is a node that exists only for that thread. It has no timeout and no count, and any other use of it fails with ESTALE, as
 // with RenameGuard's stand-ins. The *hidden directory* is a ghost in the root, under a name that is longer than any real one.

@@ -50,7 +50,7 @@ Task<bool> EchoPaths::prune(uint64_t node) {
   if (canPrune_) canPrune_ = co_await thread_.prune(node);
   auto isKnown = [&]() {
     return ops_.places().placeOf(node) != nullptr ||
-           (node == inodeOfNode(node).value && kernel_.isInUse(InodeId(node)));
+           (node == inodeOfNode(node).value && kernel_.isInUse(ops_.inode(node)));
   };
   for (uint32_t ms = 0; canPrune_ && ms < kForgetWaitMs && isKnown(); ++ms)
     co_await timer_.afterDelay(1 * kj::MILLISECONDS);

@@ -1,5 +1,5 @@
 #pragma once
-// Paths by which the echo thread reaches the kernel's inodes, and names that it may use without misleading a program (W8).
+// Paths by which the echo thread reaches the kernel's inodes, and names that it may use without misleading a program (I8).
 //
 // Thread: the loop's. Owner: Echoer; the arguments outlive it.
 

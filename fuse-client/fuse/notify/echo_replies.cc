@@ -10,7 +10,7 @@ constexpr Errno kEchoRefusal = Errno::NO_MEM;
 
 Attr ghostAttr(uint64_t node) {
   bool isDirectory = (node & 1) != 0;
-  return {.ino = InodeId(node),
+  return {.ino = InodeId{node},  // only for its reply
           .kind = isDirectory ? schema::Kind::DIRECTORY : schema::Kind::FILE,
           .mode = isDirectory ? 0700U : 0600U,
           .uid = geteuid(),

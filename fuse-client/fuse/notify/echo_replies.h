@@ -1,5 +1,5 @@
 #pragma once
-// Answers the requests that the echo thread causes (W7, W8). None of them reaches the cluster as a change.
+// Answers the requests that the echo thread causes (I7, I8). None of them reaches the cluster as a change.
 //
 // Thread: the loop's. Owner: Notifier.
 // Invariants:

@@ -252,8 +252,8 @@ Task<void> Echoer::echoMove(Change change) {
     auto node = moved(*path);
     if (node == 0 || !place->directory || ops_.places().placeOf(node) != nullptr) continue;
     EntryName name{place->directory, place->name};
-    auto isTrue = co_await kernel_.isNameOf(name, InodeId(node));
-    if (isTrue.ok() && !*isTrue && kernel_.inodeAt(name) == InodeId(node))
+    auto isTrue = co_await kernel_.isNameOf(name, ops_.inode(node));
+    if (isTrue.ok() && !*isTrue && kernel_.inodeAt(name) == ops_.inode(node))
       co_await caches_.dropName(name.directory, name.name);
   }
 }

@@ -1,5 +1,5 @@
 #pragma once
-// Turns one change of another mount into the system calls that raise its events here, or weaker ones where these are not safe (W7 to W9).
+// Turns one change of another mount into the system calls that raise its events here, or weaker ones where these are not safe (I7 to I9).
 //
 // Thread: the loop's. Owner: Notifier; the arguments outlive it. One echo at a time.
 

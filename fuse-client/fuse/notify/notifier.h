@@ -1,5 +1,5 @@
 #pragma once
-// `-o notify`: finds the mount's inotify watches, follows the change feed for them, and has each change echoed (W6 to W9).
+// `-o notify`: finds the mount's inotify watches, follows the change feed for them, and has each change echoed (I6 to I9).
 //
 // Thread: the loop's. Owner: Mount; the arguments outlive it.
 // Invariant: its saved cursor is never past a change that waits for its echo.

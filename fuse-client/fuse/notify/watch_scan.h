@@ -1,5 +1,5 @@
 #pragma once
-// Finds the inotify watches on one mount, in /proc/PID/fdinfo of the processes that this one may inspect (W6).
+// Finds the inotify watches on one mount, in /proc/PID/fdinfo of the processes that this one may inspect (I6).
 //
 // Thread: any but the loop's; it takes about 10 us for each descriptor of the machine, and sends no request.
 

@@ -1,5 +1,5 @@
 #pragma once
-// The inotify watches on this mount, which changes each of them still has to get, and the subscription that covers them (W6).
+// The inotify watches on this mount, which changes each of them still has to get, and the subscription that covers them (I6).
 //
 // Thread: the loop's. Owner: Notifier. Times are the Notifier's.
 // Invariants:

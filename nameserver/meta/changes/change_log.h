@@ -1,5 +1,5 @@
 #pragma once
-// The latest changes that this name server has applied, in memory (W1). It is no part of the replicated state.
+// The latest changes that this name server has applied, in memory (I1). It is no part of the replicated state.
 //
 // Thread: the loop's. Owner: Member; the state machine appends, and the leader's sessions read.
 // Invariants:

@@ -1,5 +1,5 @@
 #pragma once
-// One page of the change feed for one subscriber: selects records of the ChangeLog, and hides what the subscriber may not see (W2, W3).
+// One page of the change feed for one subscriber: selects records of the ChangeLog, and hides what the subscriber may not see (I2, I3).
 //
 // Thread: the loop's. Owner: a local, which must not be kept across a wait. The arguments outlive it.
 

@@ -1,6 +1,6 @@
 #pragma once
 // How directories appear to one reader of the change feed at one of its records: whether they lie in its trees, whether it may list them,
-// and their paths (W2, W3).
+// and their paths (I2, I3).
 //
 // Thread: the loop's. Owner: ChangeReader. It caches, so it must not outlive a change of the store or the log.
 

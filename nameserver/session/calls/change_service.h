@@ -1,5 +1,5 @@
 #pragma once
-// The change feed's calls: subscribers wait for changes, and writers learn what is watched (W1 to W5).
+// The change feed's calls: subscribers wait for changes, and writers learn what is watched (I1 to I5).
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 // Invariant: it keeps one bounded subscription for each session, and no change for anybody.
