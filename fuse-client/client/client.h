@@ -112,6 +112,9 @@ class Client final : public Vfs {
   IntegrityChecks& integrity() override { return integrity_; }
   ChangeFeed& changes() override { return changes_; }
   KernelEntries& kernelEntries() override { return kernelEntries_; }
+  void willMove(const EntryName& from, InodeId toDirectory) override {
+    if (auto* file = files_.find(kernel_.inodes().at(from))) reporter_.willMove(*file, toDirectory);
+  }
   bool hasClosesInFlight() override { return reporter_.hasClosesInFlight(); }
   kj::Promise<void> closesReported() override { return reporter_.closesReported(); }
   void setKernel(KernelCaches& kernel) override;

@@ -135,6 +135,7 @@ Task<void> FuseOps::rmdir(Request& r, InodeId parent, std::string name) {
 Task<void> FuseOps::rename(Request& r, fuse_ino_t from, std::string fromName, fuse_ino_t to,
                            std::string toName, uint32_t flags) {
   renames_.callEnded(askerOf(r.context()));
+  vfs_.willMove({inode(from), fromName}, inode(to));
   if (vfs_.hasClosesInFlight()) co_await vfs_.closesReported();
   auto err = co_await vfs_.rename(inode(from), fromName, inode(to), toName, flags,
                                   changerOf(r, Change::NAME));

@@ -7,30 +7,42 @@ constexpr size_t kWatchedDepthMax = 256;  // the kernel's names may be outdated,
 
 }  // namespace
 
+bool WatchedPlaces::isCurrent() {
+  if (session_.watchedVersion() == version_) return true;
+  if (!std::exchange(isFetching_, true)) tasks_.add(fetch());
+  return false;
+}
+
 bool WatchedPlaces::contains(File& file) {
-  auto version = session_.watchedVersion();
-  if (version == 0) return false;
-  if (version != version_) {
-    if (!std::exchange(isFetching_, true)) tasks_.add(fetch());
-    return true;
-  }
+  if (session_.watchedVersion() == 0) return false;
+  if (!isCurrent()) return true;
   auto& known = file.report().watched();
-  if (known.version != version) known = {version, covers(file.ino())};
+  if (known.version != version_) known = {version_, covers(file.ino())};
   return known.isWatched;
+}
+
+bool WatchedPlaces::containsFilesIn(InodeId directory) {
+  return session_.watchedVersion() != 0 && (!isCurrent() || isAll_ || coversFilesIn(directory));
 }
 
 bool WatchedPlaces::covers(InodeId file) const {
   if (isAll_ || watched_.contains(file)) return true;
   if (watched_.empty() && trees_.empty()) return false;
-  auto at = file;
-  for (size_t depth = 0; depth < kWatchedDepthMax && at != refs_.root(); ++depth) {
+  auto name = inodes_.nameOf(file);
+  return name == nullptr || coversFilesIn(KJ_ASSERT_NONNULL(name).directory);
+}
+
+bool WatchedPlaces::coversFilesIn(InodeId directory) const {
+  if (watched_.contains(directory)) return true;
+  if (trees_.empty()) return false;
+  auto at = directory;
+  for (size_t depth = 0; depth < kWatchedDepthMax && !trees_.contains(at); ++depth) {
+    if (at == refs_.root()) return false;
     auto name = inodes_.nameOf(at);
     if (name == nullptr) return true;
     at = KJ_ASSERT_NONNULL(name).directory;
-    if (trees_.contains(at) || (depth == 0 && watched_.contains(at))) return true;
-    if (trees_.empty()) return false;
   }
-  return at != refs_.root();
+  return true;
 }
 
 Task<void> WatchedPlaces::fetch() {

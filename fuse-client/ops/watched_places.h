@@ -16,10 +16,14 @@ class WatchedPlaces {
       : session_(session), inodes_(inodes), refs_(refs), tasks_(tasks) {}
   KJ_DISALLOW_COPY(WatchedPlaces);
 
-  bool contains(File& file);  // true also while it is being asked
+  // Both are true also while the name server is being asked.
+  bool contains(File& file);
+  bool containsFilesIn(InodeId directory);
 
  private:
+  bool isCurrent();  // if not, it starts to fetch
   bool covers(InodeId file) const;
+  bool coversFilesIn(InodeId directory) const;
   Task<void> fetch();
 
   Session& session_;

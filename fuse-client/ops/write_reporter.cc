@@ -50,6 +50,11 @@ void WriteReporter::closed(File& file, bool isWhole) {
 
 // --- the order of closes and later changes ---
 
+void WriteReporter::willMove(File& file, InodeId toDirectory) {
+  if (file.pendingClose() && watched_.containsFilesIn(toDirectory) && mayWait())
+    tasks_.add(commitClose(kj::addRef(file)));
+}
+
 bool WriteReporter::mayWait() {
   auto elapsed = timer_.now() - std::exchange(refilledAt_, timer_.now());
   patience_ = std::min(kOrderPatienceMax, patience_ + elapsed / 100 * kOrderPatiencePercent);

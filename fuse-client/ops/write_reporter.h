@@ -20,6 +20,8 @@ class WriteReporter {
   void closed(File& file,
               bool isWhole);  // a handle that could write. isWhole: none of its writes has failed
 
+  void willMove(File& file, InodeId toDirectory);  // a watcher there must not get an earlier close
+
   bool hasClosesInFlight() { return closesInFlight_ != 0 && mayWait(); }
   Task<void> closesReported();  // as in Vfs
 

@@ -484,6 +484,7 @@ class Vfs {
   virtual IntegrityChecks& integrity() { KJ_UNIMPLEMENTED("this file system has no stores"); }
   virtual ChangeFeed& changes() { KJ_UNIMPLEMENTED("this file system has no change feed"); }
   virtual KernelEntries& kernelEntries() { KJ_UNIMPLEMENTED("this file system has no kernel"); }
+  virtual void willMove(const EntryName& /*from*/, InodeId /*toDirectory*/) {}
   virtual bool hasClosesInFlight() { return false; }
   virtual kj::Promise<void> closesReported() { return kj::READY_NOW; }
   // A change that waits for this first follows earlier closes of watched files in the change feed (I5). The wait is brief.

@@ -30,8 +30,15 @@ class EchoPaths {
   Task<std::optional<EchoPath>> claim(uint64_t parent, std::string name, InodeId subject);
   // A path to that name whose last entry is absent, but may be given any node. None: the name is in use.
 
+  Task<bool> prune(uint64_t node);  // true: nothing used it, and the kernel has dropped it
+
+  Task<bool> isInMount(InodeId directory);  // it exists, below the root. True if in doubt
+  Task<bool> introduce(InodeId directory, size_t depth = 0);
+  // Finds the path of one that the kernel does not know, for use until endIntroductions().
+  void endIntroductions();
+
  private:
-  Task<bool> prune(uint64_t node);
+  Task<std::string> nameIn(InodeId parent, InodeId directory);  // empty: it is not there
 
   Vfs& vfs_;
   KernelEntries& kernel_;
@@ -40,6 +47,7 @@ class EchoPaths {
   EchoReplies& replies_;
   kj::Timer& timer_;
   bool canPrune_ = true;
+  std::vector<uint64_t> introduced_;  // nodes, each with one lookup
 };
 
 }  // namespace dfs

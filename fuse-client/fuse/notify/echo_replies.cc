@@ -43,6 +43,7 @@ void EchoReplies::guardName(uint64_t parent, const std::string& name) {
 
 void EchoReplies::endGuards() {
   guarded_.clear();
+  isPostponed_ = false;
   if (movedFrom_.size() < pruneMovedAt_) return;
   std::erase_if(movedFrom_, [this](auto& one) { return !kernel_.isInUse(one.first); });
   pruneMovedAt_ = std::max(pruneMovedAt_, 2 * movedFrom_.size());
@@ -139,8 +140,9 @@ Task<void> EchoReplies::answerInTime(kj::Own<Request> request, kj::Promise<Outco
   auto late = timer_.afterDelay(patience_).then([]() { return Outcome<Attr>(Errno::TIMED_OUT); });
   auto attr = co_await asked.exclusiveJoin(kj::mv(late));
   if (attr.ok()) co_return reply(*request, *attr);
-  (attr.err() == Errno::TIMED_OUT || attr.err() == Errno::IO ? verdict_.isLate
-                                                             : verdict_.isRefused) = true;
+  auto err = attr.err();
+  bool passes = err == Errno::TIMED_OUT || err == Errno::IO || err == Errno::BUSY;
+  (passes ? verdict_.isLate : verdict_.isRefused) = true;
 }
 
 // --- attributes ---

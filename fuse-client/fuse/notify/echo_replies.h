@@ -27,12 +27,14 @@ class EchoReplies {
       uint64_t parent,
       const std::string& name);  // before it finds out whether the kernel's entry is outdated
   void endGuards();
+  void postpone() { isPostponed_ = true; }           // the echo should be repeated later
+  bool isPostponed() const { return isPostponed_; }  // since endGuards()
   bool nameTold(uint64_t parent, const std::string& name, InodeId ino);  // as in EdgeObserver
 
   struct Verdict {
     bool wasAsked = false;   // a request has come from the thread
     bool isRefused = false;  // a name has come into use, or its inode is gone
-    bool isLate = false;     // a server did not answer in time
+    bool isLate = false;     // a server did not answer in time, or a mirror is being updated
   };
   void begin(EchoCall call, kj::Duration patience);
   Verdict end();  // from now on every request fails
@@ -67,6 +69,7 @@ class EchoReplies {
   std::optional<EchoCall> call_;
   kj::Duration patience_ = 0 * kj::SECONDS;
   Verdict verdict_;
+  bool isPostponed_ = false;
   std::set<Place> answered_;                // in this call
   std::map<EntryName, bool> guarded_;       // true: a program was told it meanwhile
   std::map<InodeId, EntryName> movedFrom_;  // of real inodes that an echo has moved

@@ -5,10 +5,16 @@
 #include <cstring>
 
 namespace dfs {
+namespace {
+
+constexpr size_t kOutdatedNamesMax = 16;
+
+}  // namespace
 
 Echoer::Echoer(Vfs& vfs, FuseOps& ops, KernelCaches& caches, WatchTable& watches,
                EchoThread& thread, EchoReplies& replies, kj::Timer& timer)
-    : ops_(ops),
+    : vfs_(vfs),
+      ops_(ops),
       kernel_(vfs.kernelEntries()),
       caches_(caches),
       watches_(watches),
@@ -20,7 +26,7 @@ Task<bool> Echoer::echo(Change change, ChangeStamp stamp, kj::Duration patience)
   stamp_ = stamp;
   patience_ = patience;
   isLate_ = false;
-  KJ_DEFER(replies_.endGuards());
+  KJ_DEFER(replies_.endGuards(); paths_.endIntroductions());
   using Detail = Change::Detail;
   switch (change.kind) {
     case Change::Kind::CREATED:
@@ -45,7 +51,7 @@ Task<bool> Echoer::echo(Change change, ChangeStamp stamp, kj::Duration patience)
         co_await echoUse(kj::mv(change), Kind::SET_TIMES, IN_ATTRIB);
       }
   }
-  co_return !isLate_;
+  co_return !isLate_ && !replies_.isPostponed();
 }
 
 // --- calls ---
@@ -77,7 +83,7 @@ Task<bool> Echoer::isRecognized() {
 
 Task<int> Echoer::call(EchoCall call) {
   bool isSafe = co_await isRecognized();
-  if (!isSafe || isLate_) co_return EAGAIN;
+  if (!isSafe || isLate_ || replies_.isPostponed()) co_return EAGAIN;
   // What is left in the hidden directory loses that name again. It would keep a removed file alive, and show in getcwd(3).
   std::vector<EchoPath> aliases;
   for (const auto* path : {&call.path, &call.target}) {
@@ -123,7 +129,8 @@ Task<void> Echoer::touchName(uint64_t directory, std::string name, Kind kind) {
 Task<void> Echoer::tellSelf(Subject subject, Kind kind, uint32_t bits, uint64_t except) {
   for (auto node : watching(subject.ino, bits)) {
     if (node == except) continue;
-    auto path = subject.isDirectory() ? paths_.toDirectory(node) : EchoPaths::alias(node);
+    bool hasName = subject.isDirectory() && !subject.isGone;
+    auto path = hasName ? paths_.toDirectory(node) : EchoPaths::alias(node);
     bool changesName = kind == Kind::MOVE || kind == Kind::REMOVE;
     if (!path || (changesName && path->empty())) continue;
     EchoCall self{kind, subject.isDirectory(), kj::mv(*path)};
@@ -136,10 +143,14 @@ Task<void> Echoer::tellSelf(Subject subject, Kind kind, uint32_t bits, uint64_t 
 }
 
 Task<void> Echoer::tellUnlinked(Subject subject) {
-  if (subject.isGone) {
-    co_await tellSelf(subject, Kind::REMOVE, IN_ALL_EVENTS);
-  } else {
-    co_await tellSelf(subject, Kind::SET_TIMES, IN_ATTRIB);
+  if (!subject.isGone) co_return co_await tellSelf(subject, Kind::SET_TIMES, IN_ATTRIB);
+  if (watching(subject.ino, IN_ALL_EVENTS).empty()) co_return;
+  co_await tellSelf(subject, Kind::REMOVE, IN_ALL_EVENTS);
+  if (subject.isDirectory()) co_return;
+  // DELETE_SELF may wait until the kernel has dropped the file's other names.
+  auto names = vfs_.otherKernelNames(subject.ino, {}, kOutdatedNamesMax);
+  for (auto& name : names) {
+    if (kernel_.inodeAt(name) == subject.ino) co_await caches_.dropName(name.directory, name.name);
   }
 }
 
@@ -210,6 +221,19 @@ Task<Echoer::Side> Echoer::sideOf(Change::Place place, Subject subject, uint32_t
   co_return side;
 }
 
+Task<void> Echoer::spareDirectory(Side& side, Subject subject) {
+  // In the hidden directory it would lose its name, and the mounts below it.
+  if (!subject.isDirectory() || !side.path || !side.path->back().isReal()) co_return;
+  bool isInMount = co_await paths_.isInMount(subject.ino);
+  if (!isInMount) co_return;
+  bool isDropped = co_await paths_.prune(side.path->back().node);
+  if (isDropped) {
+    side.path->back().node = replies_.newGhost(true);
+  } else {
+    side.path.reset();
+  }
+}
+
 Task<void> Echoer::echoMove(Change change) {
   bool exchanges = change.kind == Change::Kind::EXCHANGED;
   auto subject = change.subject, other = exchanges ? change.other : Subject();
@@ -218,9 +242,14 @@ Task<void> Echoer::echoMove(Change change) {
   };
   bool isNeeded = follows(subject) || follows(other);
   uint32_t both = exchanges ? IN_MOVE : 0;
-  auto from = co_await sideOf(change.from, subject, IN_MOVED_FROM | both, isNeeded);
+  if (exchanges && kernel_.isInUse(other.ino)) co_await paths_.introduce(change.from.directory);
+  auto from = co_await sideOf(change.from, subject, IN_MOVED_FROM | both, isNeeded || exchanges);
   bool isReal = from.path && from.path->back().isReal();
+  if (isReal) co_await paths_.introduce(change.place.directory);
   auto to = co_await sideOf(change.place, other, IN_MOVED_TO | both, isNeeded || isReal);
+  if (!to.path) co_await spareDirectory(from, subject);
+  if (!from.path) co_await spareDirectory(to, other);
+  isReal = from.path && from.path->back().isReal();
 
   bool isWanted = (from.path && from.isWatched) || (to.path && to.isWatched) ||
                   (isReal && (to.path || !watching(subject.ino, IN_MOVE_SELF).empty()));
@@ -244,6 +273,8 @@ Task<void> Echoer::echoMove(Change change) {
     co_await touchName(to.directory, change.place.name, Kind::SET_MTIME);
   co_await tellSelf(subject, Kind::MOVE, IN_MOVE_SELF, moved(move.path));
   if (exchanges) co_await tellSelf(other, Kind::MOVE, IN_MOVE_SELF, moved(move.target));
+  if (!exchanges && change.other.isDirectory())  // unlike rmdir(2), a rename reports the link count
+    co_await tellSelf(change.other, Kind::SET_TIMES, IN_ATTRIB);
   if (!exchanges && change.other.ino) co_await tellUnlinked(change.other);
 
   // A file that has been removed meanwhile must not stay in the kernel under its new name.

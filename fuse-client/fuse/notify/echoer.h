@@ -37,12 +37,14 @@ class Echoer {
   Task<void> echoUse(Change change, Kind kind, uint32_t bit);
   Task<void> echoMove(Change change);
   Task<Side> sideOf(Change::Place place, Subject subject, uint32_t bit, bool isNeeded);
+  Task<void> spareDirectory(Side& side, Subject subject);  // whose other end has no path
 
   Task<bool> changeGhost(Kind kind, uint64_t directory, Change::Place place, Subject subject);
   Task<void> touchName(uint64_t directory, std::string name, Kind kind);
   Task<void> tellSelf(Subject subject, Kind kind, uint32_t bits, uint64_t except = 0);
   Task<void> tellUnlinked(Subject subject);
 
+  Vfs& vfs_;
   FuseOps& ops_;
   KernelEntries& kernel_;
   KernelCaches& caches_;

@@ -15,13 +15,15 @@ constexpr uint64_t kChangeWorkPerDirectory = 16;
 ChangeViewer viewerOf(const ChangeReader::Request& request) {
   ChangeViewer viewer{.trees = request.subscription.trees,
                       .user = request.user,
+                      .root = request.root,
                       .wantsPaths = request.user.has_value()};
   if (!request.restrictions) return viewer;
   const auto& restrictions = *request.restrictions;
   viewer.isRestricted = true;
   if (restrictions.subtree) viewer.top = restrictions.subtree;
-  viewer.needsSearchFromTop = restrictions.fixedUser;
-  if (restrictions.fixedUser) viewer.user = Rights{restrictions.uid, restrictions.gid, {}, 0};
+  if (!restrictions.fixedUser) return viewer;
+  viewer.user = Rights{restrictions.uid, restrictions.gid, {}, 0};
+  viewer.root = {};
   return viewer;
 }
 
@@ -184,6 +186,9 @@ bool ChangeReader::addByPath(const Record& record, uint64_t number) {
     if (record.kind == Kind::CHANGED && change.subject.isDirectory() &&
         isListable(record.ino, number) != isListable(record.ino, number + 1))
       add(Kind::RESCAN, change.subject, *path);
+  } else if (record.kind == Kind::CHANGED && sights_.isOnWayTo(record.ino, top.ino, {}) &&
+             isListable(top.ino, number) != isListable(top.ino, number + 1)) {
+    add(Kind::RESCAN, top, "");
   }
   return true;
 }

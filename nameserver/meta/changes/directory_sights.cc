@@ -34,7 +34,7 @@ DirectorySights::Sight DirectorySights::derive(InodeId directory, const Director
   Sight sight;
   sight.isInside = isTop || (above.isInside && !isHidden);
   sight.isInTree = isTree || above.isInTree;
-  bool isWayOpen = isTop || above.isReachable || (isTree && !viewer_.needsSearchFromTop);
+  bool isWayOpen = isTop || above.isReachable || directory == viewer_.root;
   sight.isReachable = sight.isInside && isWayOpen && permits(state, meta::kMaySearch);
   sight.isListable = sight.isReachable && permits(state, meta::kMayRead) &&
                      (!viewer_.wantsPaths || isTree || above.isListable);

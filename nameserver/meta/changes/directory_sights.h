@@ -19,7 +19,7 @@ struct ChangeViewer {
   InodeId top = kRootInode;         // nothing outside it is shown
   bool isRestricted = false;        // nor is the gateway's state
   std::optional<Rights> user = {};  // who must be able to list what is shown
-  bool needsSearchFromTop = false;  // otherwise only the directories from the tree's top down count
+  InodeId root = {};                // of the user's mount: those above it need not be searchable
   bool wantsPaths = false;          // REQUIRES: there is one tree
 
   bool seesAll() const {

@@ -161,7 +161,7 @@ class Events(Watched):
     def test_a_new_watch_gets_what_follows_it_and_nothing_else(self):
         for number in range(3):
             (self.other / f'{number}/before').mkdir(parents=True)
-            self.sync()
+            self.drain()
             inotify = self.watch(self.here / str(number))
             (self.other / f'{number}/after').mkdir()
             self.expect('CREATE,ISDIR', 'after', inotify)
@@ -279,6 +279,26 @@ class Bystanders(Watched):
             points.add(str(path))
         self.drain()
         self.assertEqual(points - mount_points(pid), set())
+
+    def test_what_is_moved_to_an_unknown_place_keeps_its_mounts_and_paths(self):
+        self.addCleanup(os.chdir, '/')
+        for path in 'moved/point', 'far/away':
+            (self.other / path).mkdir(parents=True)
+        (self.other / 'file').touch()
+        self.drain()
+        run('mount', '-t', 'tmpfs', 'none', self.here / 'moved/point')
+        os.chdir(self.here / 'moved')
+        with open(self.here / 'file') as file:
+            for name in 'moved', 'file':
+                (self.other / name).rename(self.other / 'far/away' / name)
+            self.expect('MOVED_FROM,ISDIR', 'moved')
+            self.expect('MOVED_FROM', 'file')
+            self.drain()
+            self.assertEqual(os.readlink(f'/proc/self/fd/{file.fileno()}'), str(self.here / 'far/away/file'))
+        self.assertEqual(os.getcwd(), str(self.here / 'far/away/moved'))
+        self.assertEqual(sorted(os.listdir('..')), ['file', 'moved'])
+        self.assertIn(str(self.here / 'far/away/moved/point'), mount_points())
+        run('umount', 'point')
 
     def test_mounts_on_new_names_stay(self):
         self.check_mounts(lambda source, target: checked(LIBC.mount(bytes(source), bytes(target), None, MS_BIND, None)), 'self')

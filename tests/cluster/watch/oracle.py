@@ -220,11 +220,35 @@ class Run:
         self.watched.add(path)
         self.expected.watch(os.path.join(self.options.local, path), path)
         self.seen.watch(os.path.join(self.options.watching, path), path)
+        known, start = len(self.expected.events), len(self.seen.events)
         if os.path.isdir(os.path.join(self.options.local, path)):
-            self.do('mkdir', os.mkdir, f'{path}/{next(self.names)}')
+            self.make_and_await(path)
         else:
-            self.do('utimes', lambda path: os.utime(path, (1, 1)), path)
+            # Any other change would reach this watch by way of its parent's.
+            link = f'outside/{next(self.names)}'
+            self.do('link', os.link, path, link)
+            self.await_event(start, lambda event: event.watch == path and event.kind == 'ATTRIB')
+            self.do('unlink', os.unlink, link)
+        self.make_and_await('inside')
+        # A new watch may also get changes from just before it. Those of a directory's attributes reach its parent's watch again.
+        self.expected.read()
+        wanted = self.expected.events[known:]
+        got = self.seen.events[start:]
+        if not set(wanted) <= set(got):
+            raise Mismatch(f'a new watch got {got}, not {wanted}')
+        if any(event.watch != path and event.kind != 'ATTRIB,ISDIR' for event in set(got) - set(wanted)):
+            raise Mismatch(f'other watches got {got}, not {wanted}')
+        self.seen.events[start:] = wanted
         self.compare()
+
+    def await_event(self, start, such):
+        if not self.seen.wait(lambda: any(map(such, self.seen.events[start:]))):
+            raise Mismatch(f'the event of the last step is not among {self.seen.events[start:]}')
+
+    def make_and_await(self, directory):
+        name = next(self.names)
+        self.do('mkdir', os.mkdir, f'{directory}/{name}')
+        self.await_event(0, lambda event: event[:3] == (directory, 'CREATE,ISDIR', name))
 
     def compare(self):
         self.expected.read()
