@@ -23,9 +23,13 @@ WriteReporter::WriteReporter(Session& session, KernelCache& kernel, Mutations& m
       patience_(kOrderPatienceMax),
       refilledAt_(timer_.now()) {}
 
+bool WriteReporter::isPrompt(File& file) {
+  return watched_.contains(file) && !watchedCloses_.isHigh(timer_.now());
+}
+
 void WriteReporter::written(File& file) {
   file.noteChanged();
-  if (!watched_.contains(file)) return;
+  if (!isPrompt(file)) return;
   mutations_.notes().add({file.ino(), FileNotes::Kind::WRITTEN, session_.clock().bootMs()});
   file.report().noted(file.changes());
   sendSoon(false);
@@ -40,9 +44,11 @@ void WriteReporter::closed(File& file, bool isWhole) {
   bool isWatched = watched_.contains(file);
   report.watched().version = 0;  // it may be moved before it is opened again
   if (!isWhole || file.unlinked() || (!close->followsChange && !isWatched)) return report.discard();
+  if (isWatched) watchedCloses_.add(timer_.now());
   flusher_.noteCloseIfCommitted(file);
   if (file.pendingClose()) {
-    if (isWatched && mayWait()) tasks_.add(commitClose(kj::addRef(file)));
+    if (isWatched && !watchedCloses_.isHigh(timer_.now()) && mayWait())
+      tasks_.add(commitClose(kj::addRef(file)));
   } else if (isWatched || !file.held()) {
     sendSoon(true);
   }
@@ -82,8 +88,7 @@ Task<void> WriteReporter::closesReported() {
 void WriteReporter::sweep(File& file) {
   flusher_.noteCloseIfCommitted(file);
   bool awaitsCommit = file.held() && file.dirty() && !file.recovering() && file.publishing().idle();
-  if (awaitsCommit && file.pendingClose() && watched_.contains(file))
-    flusher_.publishInBackground(file);
+  if (awaitsCommit && file.pendingClose() && isPrompt(file)) flusher_.publishInBackground(file);
 }
 
 void WriteReporter::endSweep() {

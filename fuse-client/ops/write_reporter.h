@@ -5,6 +5,7 @@
 // Thread: the loop's. Owner: Client.
 // Invariant: programs wait for such commits for at most 3 % of the time, after a first 300 ms.
 
+#include "common/base/burst_meter.h"
 #include "fuse-client/file/flusher.h"
 #include "fuse-client/ops/watched_places.h"
 
@@ -31,6 +32,7 @@ class WriteReporter {
   Task<void> sendNotes() { return mutations_.sendNotes(); }
 
  private:
+  bool isPrompt(File& file);  // it is watched, and this mount is not writing files in bulk
   bool mayWait();
   Task<void> commitClose(kj::Own<File> file);
   void sendSoon(bool isUrgent);
@@ -42,6 +44,7 @@ class WriteReporter {
   kj::TaskSet& tasks_;
   kj::Timer& timer_;
   WatchedPlaces watched_;
+  BurstMeter watchedCloses_;
   size_t closesInFlight_ = 0;
   Signal closeEnded_;
   kj::Duration patience_;

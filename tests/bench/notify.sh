@@ -1,6 +1,7 @@
 #!/bin/bash
 # What watchers cost a writer: seconds for untar and `rm -rf`, each until all is synced, and their ratios to a run without a watcher.
 # Also the peak memory of the watching process, the time that it needs afterwards to catch up, and the latency of events at a low rate.
+# `find` is no watcher: a plain mount lists the tree before it is removed, as a recursive watcher has to.
 #
 # FILES=N (100000). ROUNDS=N (1). SAMPLES=N for the latency (200). DFS_BUILD and DFS_PROFILE are as for tests/cluster.
 # Needs root, inotify-tools, and a machine on which nothing else runs.
@@ -10,7 +11,7 @@ export PATIENCE=${PATIENCE:-3600}
 # shellcheck source=tests/cluster/lib/watch.sh
 . "$here/lib/watch.sh"
 files=${FILES:-100000}
-up --stores 2 --mounts 1 --replicas 2
+up --stores 2 --mounts 2 --replicas 2
 cd "$ROOT"
 python3 - "$files" << 'END'
 import io, sys, tarfile
@@ -31,7 +32,7 @@ timed() { # COMMAND...: prints its milliseconds, and those that the watcher need
   end=$(now)
   # Repeated, since the watcher may have lost events and said so.
   has_caught_up() { mkdir "$M1/$place/$mark" && rmdir "$M1/$place/$mark" && sleep 0.2 && grep -q "$mark" <(tail -n 100 watcher.out); }
-  [ "$watcher" = none ] || until_true "$PATIENCE" has_caught_up || fail "the watcher does not catch up"
+  [[ $watcher == @(none|find) ]] || until_true "$PATIENCE" has_caught_up || fail "the watcher does not catch up"
   echo $((end - start)) $(($(now) - end))
 }
 
@@ -39,7 +40,7 @@ echo "$files files; seconds, and ratios to the run without a watcher"
 printf '%-6s%-13s%8s%7s%7s%8s%7s%7s%10s%10s\n' shape watcher untar ratio lag rm-rf ratio lag events 'peak MiB'
 for round in $(seq "${ROUNDS:-1}"); do
   for shape in tree flat; do
-    for watcher in none dfs-watch inotifywait; do
+    for watcher in none dfs-watch find inotifywait; do
       place=$round-$shape-$watcher peak=0
       mkdir "$M1/$place"
       "$DFS" sync "$M1" > /dev/null
@@ -56,11 +57,13 @@ for round in $(seq "${ROUNDS:-1}"); do
           ;;
       esac
       timed true > /dev/null
+      sleep $((files / 10000)) # the servers still work on the last removal
       untar=$(timed tar -xf $shape.tar -C "$M1/$place")
+      [ $watcher != find ] || find "$M2/$place" -type f > /dev/null
       remove=$(timed rm -rf "${M1:?}/$place/top")
       if [ $watcher = none ]; then
         base="${untar% *} ${remove% *}"
-      else
+      elif [ $watcher != find ]; then
         peak=$(awk '/^VmHWM/ { print $2 }' "/proc/$measured/status")
         kill "$pid"
         wait "$pid" || true

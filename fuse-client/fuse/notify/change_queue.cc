@@ -3,8 +3,6 @@
 namespace dfs {
 namespace {
 
-constexpr auto kStormPeriod = 500 * kj::MILLISECONDS;
-constexpr size_t kStormArrivals = 250;  // in a period
 constexpr auto kStormMax = 30 * kj::SECONDS;
 
 size_t queuedBytes(const ChangeQueue::Entry& entry) {
@@ -14,8 +12,8 @@ size_t queuedBytes(const ChangeQueue::Entry& entry) {
 }  // namespace
 
 void ChangeQueue::push(Entry entry, kj::TimePoint now) {
-  advance(now);
-  ++arrivals_;
+  if (!arrivals_.isHigh(now)) stormBegan_.reset();
+  arrivals_.add(now);
   bytes_ += queuedBytes(entry);
   entries_.push_back(kj::mv(entry));
 }
@@ -32,17 +30,8 @@ void ChangeQueue::dropAfter(ChangePosition position) {
   }
 }
 
-void ChangeQueue::advance(kj::TimePoint now) {
-  if (now < periodBegan_ + kStormPeriod) return;
-  arrivalsBefore_ = now < periodBegan_ + 2 * kStormPeriod ? arrivals_ : 0;
-  arrivals_ = 0;
-  periodBegan_ = now;
-  if (arrivalsBefore_ < kStormArrivals) stormBegan_.reset();
-}
-
 bool ChangeQueue::isStorm(kj::TimePoint now) {
-  advance(now);
-  if (std::max(arrivals_, arrivalsBefore_) < kStormArrivals) return false;
+  if (!arrivals_.isHigh(now)) return false;
   if (!stormBegan_) stormBegan_ = now;
   return now < *stormBegan_ + kStormMax && !isFull();
 }

@@ -3,6 +3,7 @@
 //
 // Thread: the loop's. Owner: Notifier. Times are the Notifier's.
 
+#include "common/base/burst_meter.h"
 #include "fuse-client/fuse/notify/watch_table.h"
 
 #include <deque>
@@ -29,12 +30,9 @@ class ChangeQueue {
   static constexpr size_t kBytesMax = 96U << 20;
 
  private:
-  void advance(kj::TimePoint now);
-
   std::deque<Entry> entries_;
   size_t bytes_ = 0;
-  kj::TimePoint periodBegan_ = kj::origin<kj::TimePoint>();
-  size_t arrivals_ = 0, arrivalsBefore_ = 0;  // in this period and the last
+  BurstMeter arrivals_;
   std::optional<kj::TimePoint> stormBegan_;
 };
 

@@ -17,7 +17,7 @@ constexpr auto kScanCreditMax = 300 * kj::MILLISECONDS;
 constexpr int64_t kTimePerScanTime = 100;
 
 constexpr auto kEchoBurst = 200 * kj::MILLISECONDS;  // for so long a user's mount may be busy
-constexpr auto kStormBurst = 10 * kj::MILLISECONDS, kStormRest = 490 * kj::MILLISECONDS;
+constexpr auto kStormRest = 100 * kj::MILLISECONDS;
 constexpr auto kEchoPatienceMin = 200 * kj::MILLISECONDS,
                kEchoPatienceMax = 3200 * kj::MILLISECONDS;
 
@@ -214,22 +214,23 @@ std::vector<InodeId> Notifier::resolveDirectories() {
 Task<void> Notifier::echoAll() {
   for (;;) {
     while (queue_.empty() || isPaused_) co_await queueChanged_.next();
-    bool isStorm = queue_.isStorm(now());
+    if (queue_.isStorm(now())) {
+      co_await timer_.afterDelay(kStormRest);
+      continue;
+    }
     isEchoing_ = true;
-    co_await echoFor(isStorm ? kStormBurst : kEchoBurst);
+    co_await echoFor(kEchoBurst);
     co_await thread_.close();
     isEchoing_ = false;
     record();
     queueChanged_.wake();
-    if (isStorm) co_await timer_.afterDelay(kStormRest);
     if (patience_ > kEchoPatienceMin) co_await timer_.afterDelay(2 * patience_);
   }
 }
 
 Task<void> Notifier::echoFor(kj::Duration time) {
-  bool wasStorm = queue_.isStorm(now());
-  for (auto end = timer_.now() + time; !queue_.empty() && !isPaused_ && timer_.now() < end &&
-                                       (wasStorm || !queue_.isStorm(now()));) {
+  for (auto end = timer_.now() + time;
+       !queue_.empty() && !isPaused_ && timer_.now() < end && !queue_.isStorm(now());) {
     auto entry = queue_.front();
     auto version = subscriptions_;
     bool isDone = co_await echoer_.echo(entry.change, entry.stamp, patience_);
