@@ -22,8 +22,8 @@ else()
   message(STATUS "There is no scdoc: man pages are not made (packaging/install-deps.sh installs it)")
 endif()
 
-install(FILES examples/backup.conf examples/fstab examples/client.toml examples/http.toml examples/name.toml examples/store.toml
-        DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+install(FILES examples/backup.conf examples/fstab examples/client.toml examples/http.toml examples/name.toml examples/s3.toml
+              examples/store.toml DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(FILES systemd/dfs.sysusers DESTINATION lib/sysusers.d RENAME dfs.conf)
 install(FILES systemd/dfs.tmpfiles DESTINATION lib/tmpfiles.d RENAME dfs.conf)
 install(FILES prometheus/alerts.yml prometheus/grafana-dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/dfs/prometheus)

@@ -61,7 +61,7 @@ take_program() { # FILE, and the packages of its libraries
 
 take_build() {
   local program
-  for program in nameserver/dfs-nameserver storaged/dfs-storaged fuse-client/dfs-mount tools/dfs tools/dfs-http; do
+  for program in nameserver/dfs-nameserver storaged/dfs-storaged fuse-client/dfs-mount tools/dfs tools/dfs-http tools/dfs-s3; do
     take_program "$build/$program"
   done
   version=$("$build/tools/dfs" --version | awk '{ print $2; exit }')

@@ -14,6 +14,7 @@ PROGRAMS = {
     'dfs-http.8': 'tools/dfs-http',
     'dfs-mount.8': 'fuse-client/dfs-mount',
     'dfs-nameserver.8': 'nameserver/dfs-nameserver',
+    'dfs-s3.8': 'tools/dfs-s3',
     'dfs-storaged.8': 'storaged/dfs-storaged',
 }
 

@@ -29,5 +29,5 @@ find etc/apt var/log -type f ! -name 00mmdebstrap -delete # that one mmdebstrap 
 find var/lib/apt/lists -type f -delete
 rm -f etc/hostname etc/resolv.conf
 
-for program in dfs dfs-nameserver dfs-storaged dfs-mount dfs-http; do chroot . "$program" --version; done
+for program in dfs dfs-nameserver dfs-storaged dfs-mount dfs-http dfs-s3; do chroot . "$program" --version; done
 [ ! -e usr/bin/dfs-csi ] || chroot . dfs-csi --version

@@ -306,4 +306,4 @@ rclone copy photos :webdav:photos --webdav-url $url \\
 
 # SEE ALSO
 
-*dfs*(1), *dfs.toml*(5)
+*dfs*(1), *dfs-s3*(8), *dfs.toml*(5)

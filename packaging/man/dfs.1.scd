@@ -1135,25 +1135,33 @@ If the store is in service, or no data is waiting for it, nothing is changed.
 	*--anonymous-history*,
 	*--umask*, *--keep-uploads*, *--patience*, *--connections*, *--access-log*, *--log-level*, *--log-file*, *--config*, *--settings*, *--version*.
 
+*dfs serve s3* [_PATH_] [_OPTIONS_]
+	The same for S3. This runs *dfs-s3*(8), which has the same options except those for anonymous requests.
+
 # DFS TOKEN
 
 A token gives access to every gateway of the cluster (*dfs-http*(8)) as one user, never as root. Root manages all tokens. The owner
 of the cluster's root directory manages the tokens for that same user.
 
-*dfs token create* _USER_ [_PATH_] [*--path* _DIR_] [*--read-only*] [*--no-history*] [*--admin*] [*--for* _TIME_]
+*dfs token create* _USER_ [_PATH_] [*--path* _DIR_] [*--read-only*] [*--no-history*] [*--admin* | *--s3* [*--json*]] [*--for* _TIME_]
 	Create a token and print it. It is shown only once: the cluster stores only its hash. _USER_ is a user of this machine, whose
 	account the token follows (see *dfs-http*(8)), or fixed ids as _UID_:_GID_[,_GID_...]. The token sees one directory as /: _DIR_, relative to the cluster's root;
 	otherwise _PATH_, in a mount; otherwise the whole cluster. With *--for* it expires after a time like 12h or 90d. With *--no-history*
 	it can neither see nor restore old versions and deleted files. With *--admin*, which needs the whole cluster as its directory, it also
 	shows the load and edits quotas, snapshot schedules and limits; for files it keeps the permissions of _USER_.
 
+	With *--s3* it is a key pair that works only with *dfs-s3*(8), and is printed as a profile for ~/.aws/config, or with *--json* as
+	accessKey and secretKey. Its buckets are the subdirectories of its directory. The cluster stores its secret in clear, for root alone.
+
 *dfs token ls* [_PATH_] [*--json*]
 	List each token's id, user, permissions, dates and directory. The groups in the JSON are those that it was created with.
-	A token that a user has created at a gateway also has a parent and a label.
+	A token that a user has created at a gateway also has a parent and a label. An S3 key pair has s3 among its permissions, and an
+	accessKey in the JSON.
 
 *dfs token revoke* _ID_ [_PATH_]
 	Once this returns, no gateway accepts the token, and uploads, archives and listings in progress fail. The download of a single file
-	runs to completion. The token itself may be given as _ID_. Its logins, and the tokens that were created with it, end too.
+	runs to completion. The token itself, or either half of an S3 key pair, may be given as _ID_.
+	Its logins, and the tokens that were created with it, end too.
 
 *dfs token revoke* *--user* _USER_ [_PATH_]
 	Revoke all tokens that were created for the name _USER_, even if the account is gone, and all others with its uid. A number
@@ -1194,7 +1202,7 @@ holds the whole cluster.
 
 # DFS CONFIG
 
-Manages this machine's configuration (*dfs.toml*(5)). _ROLE_ is *name*, *store*, *client* or *http*; *--file* _FILE_ replaces its
+Manages this machine's configuration (*dfs.toml*(5)). _ROLE_ is *name*, *store*, *client*, *http* or *s3*; *--file* _FILE_ replaces its
 file in /etc/dfs.
 
 *dfs config check* [_ROLE_]

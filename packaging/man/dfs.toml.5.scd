@@ -7,7 +7,8 @@ dfs.toml - configuration files of the DFS programs
 # DESCRIPTION
 
 Each program reads one TOML file, if it exists: *dfs-nameserver*(8) /etc/dfs/name.toml, *dfs-storaged*(8) /etc/dfs/store.toml,
-*dfs-http*(8) /etc/dfs/http.toml, *dfs-mount*(8) and *dfs*(1) /etc/dfs/client.toml. *--config* selects another file. The daemons of an
+*dfs-http*(8) /etc/dfs/http.toml, *dfs-s3*(8) /etc/dfs/s3.toml, *dfs-mount*(8) and *dfs*(1) /etc/dfs/client.toml.
+*--config* selects another file. The daemons of an
 embedded cluster and of *dfs dev* read none.
 
 A command-line option such as *--log-level* is the key *log_level* in the file and *DFS_LOG_LEVEL* in the environment. The command
@@ -92,6 +93,10 @@ That user needs write permission in *backup_dir*, and in the directory of *log_f
 
 *anonymous_read_only*, *anonymous_history*, *access_log*
 	True or false.
+
+# S3.TOML
+
+The keys of http.toml, except those that begin with *anonymous*.
 
 # DFS-CSI
 

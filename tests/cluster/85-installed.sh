@@ -7,15 +7,16 @@ source=$(realpath "$here/../..")
 cmake -S "$source" -B "$ROOT/build" -G Ninja -DDFS_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr/local > "$ROOT/out" 2>&1 || fail "$(tail "$ROOT/out")"
 cmake --build "$ROOT/build" --target man > /dev/null
 # As if it were built there.
-for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-storaged tools/dfs tools/dfs-http; do
+for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-storaged tools/dfs tools/dfs-http tools/dfs-s3; do
   cp "$DFS_BUILD/$program" "$ROOT/build/$program"
   ldd -u "$DFS_BUILD/$program" || fail "$program links a library that it does not use, and the package would depend on it"
 done
 DESTDIR=$ROOT/system cmake --install "$ROOT/build" > "$ROOT/out" 2>&1 || fail "$(tail "$ROOT/out")"
 cd "$ROOT/system"
-for file in usr/local/bin/{dfs,dfs-http,dfs-mount,dfs-nameserver,dfs-storaged} usr/local/share/man/man1/dfs.1 usr/local/share/man/man5/dfs.toml.5 \
-  usr/local/share/man/man8/{dfs-http,dfs-mount,mount.dfs,dfs-nameserver,dfs-storaged}.8 etc/systemd/system/dfs-{http,nameserver,storaged}.service \
-  usr/local/lib/{sysusers,tmpfiles}.d/dfs.conf usr/local/share/doc/dfs/examples/{fstab,client.toml,http.toml,name.toml,store.toml}; do
+for file in usr/local/bin/{dfs,dfs-http,dfs-mount,dfs-nameserver,dfs-s3,dfs-storaged} usr/local/share/man/man1/dfs.1 \
+  usr/local/share/man/man5/dfs.toml.5 etc/systemd/system/dfs-{http,nameserver,s3,storaged}.service \
+  usr/local/share/man/man8/{dfs-http,dfs-mount,mount.dfs,dfs-nameserver,dfs-s3,dfs-storaged}.8 \
+  usr/local/lib/{sysusers,tmpfiles}.d/dfs.conf usr/local/share/doc/dfs/examples/{fstab,client.toml,http.toml,name.toml,s3.toml,store.toml}; do
   [ -s "$file" ] || fail "not installed: $file"
 done
 for helper in mount.dfs mount.fuse.dfs umount.dfs umount.fuse.dfs; do

@@ -121,6 +121,7 @@ constexpr CommandRow kCommands[] = {
     {"load", PathScope::NONE, Consent::PLAN},
     {"rescue", PathScope::NONE},
     {"serve http", PathScope::CHECKED},
+    {"serve s3", PathScope::CHECKED},
     {"token create", PathScope::PATH},
     {"token ls", PathScope::REPORT},
     {"token revoke", PathScope::CHECKED},

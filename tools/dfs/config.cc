@@ -35,7 +35,8 @@ std::vector<ConfigRole> allRoles() {
            "dfs-storaged",
            {{"data", kDefaultStoreData}, {"user", "dfs"}, {"nameserver", "127.0.0.1:7400"}}},
           {"client", "dfs-mount", {}},
-          {"http", "dfs-http", {{"nameserver", "127.0.0.1:7400"}}}};
+          {"http", "dfs-http", {{"nameserver", "127.0.0.1:7400"}}},
+          {"s3", "dfs-s3", {{"nameserver", "127.0.0.1:7400"}}}};
 }
 
 struct ConfigRequest {
@@ -50,7 +51,7 @@ struct ConfigRequest {
   }
   std::vector<ConfigRole> roles() const {
     if (role.empty() && !file.empty())
-      failCommand(kExitUsage, "give the role of that file: name, store, client or http");
+      failCommand(kExitUsage, "give the role of that file: name, store, client, http or s3");
     auto all = allRoles();
     std::erase_if(all, [this](const ConfigRole& one) { return !role.empty() && one.name != role; });
     return all;
@@ -163,7 +164,7 @@ void addConfig(Tool& tool) {
   auto add = [&](const char* name, const char* help, int (*action)(const ConfigRequest&)) {
     auto sub = verb->add_subcommand(name, help);
     sub->add_option("role", request->role, "Which program's configuration")
-        ->check(CLI::IsMember({"name", "store", "client", "http"}));
+        ->check(CLI::IsMember({"name", "store", "client", "http", "s3"}));
     sub->add_option("--file", request->file, "Use this file instead of /etc/dfs/ROLE.toml")
         ->type_name("FILE");
     tool.setAction(sub, [request, action]() { return action(*request); });

@@ -57,8 +57,10 @@ std::vector<DaemonVersion> daemonVersions(ClusterClient& cluster, const status::
   kj::joinPromises(asked.releaseAsArray()).wait(cluster.scope());
   for (auto& session : status.sessions) {
     auto what = session.what, host = session.host;
-    if (!what.starts_with("dfs-http ") || !session.attached) continue;
-    all.push_back({"gateway", host, "the gateway on " + host, what.substr(what.rfind(' ') + 1)});
+    bool isS3 = what.starts_with("dfs-s3 ");
+    if (!(isS3 || what.starts_with("dfs-http ")) || !session.attached) continue;
+    auto title = (isS3 ? "the S3 gateway on " : "the gateway on ") + host;
+    all.push_back({"gateway", host, title, what.substr(what.rfind(' ') + 1)});
   }
   return all;
 }

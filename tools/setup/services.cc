@@ -107,8 +107,10 @@ class Systemd final : public Services {
     const auto* hidden = "/run/systemd/generator/dfs-http.service.d/data-directories.conf";
     if (readWholeFile(hidden).find("\"-" + data + "\"") != std::string::npos) return;
     runProgram({"systemctl", "daemon-reload"});
-    if (runProgram({"systemctl", "is-active", "dfs-http"}).ok())
-      runProgram({"systemctl", "--no-block", "restart", "dfs-http"});
+    for (const char* gateway : {"dfs-http", "dfs-s3"}) {
+      if (runProgram({"systemctl", "is-active", gateway}).ok())
+        runProgram({"systemctl", "--no-block", "restart", gateway});
+    }
   }
 
   static std::string journalOf(const std::string& unit) {

@@ -37,7 +37,7 @@ declare -A selecting=(
   ['node maintain']='nothing home' ['node resume']=./home ['classes on']=home ['group lead']='nothing home'
   ['group remove']='nothing home' ['group recover']=home ['upgrade finalize']=home ['scrub start']=./home
   ['limit set']='--user 1501 --ops 1000 home' ['limit rm']='--user 1501 home' ['token revoke']='--user 1501:1501 home'
-  ['serve http']='home --listen 127.0.0.1:0'
+  ['serve http']='home --listen 127.0.0.1:0' ['serve s3']='home --listen 127.0.0.1:0'
 )
 declare -A planning=(
   [replicas]='1 .' [fsck]='--repair .' ['node drain']='store2 .' ['node remove']='store2 . --force'

@@ -9,13 +9,14 @@ import sys
 import tempfile
 from collections.abc import Iterator
 
-PROGRAMS = ['dfs', 'dfs-http', 'dfs-mount', 'dfs-nameserver', 'dfs-storaged']
+PROGRAMS = ['dfs', 'dfs-http', 'dfs-mount', 'dfs-nameserver', 'dfs-s3', 'dfs-storaged']
 CASES = [  # what is typed, and what Tab adds
     ('dfs heal', 'th'),
     ('dfs trash rest', 'ore'),
     ('dfs snapshot create pl', 'ace'),
     ('dfs node drain store1 --canc', 'el'),
     ('dfs serve http --keep-u', 'ploads'),
+    ('dfs serve s3 --keep-u', 'ploads'),
     ('dfs config init sto', 're'),
     ('dfs config show --file name cli', 'ent'),
     ('dfs status --root pl', 'ace'),
@@ -27,6 +28,7 @@ CASES = [  # what is typed, and what Tab adds
     ('dfs-mount plac', 'e'),
     ('dfs-nameserver --replicas plai', ''),
     ('dfs-nameserver --create --nodes-e', 'xpected'),
+    ('dfs-s3 --cert plai', 'n'),
     ('dfs-storaged --config plai', 'n'),
 ]
 # How each is started, and the line after which Ctrl-T shows what is typed in <<< >>> and clears it.

@@ -9,14 +9,14 @@ printf 'data = "/data/name"\nlisten = "host1:7400"\nlog_file = "/data/name.log"\
 printf 'data = "/data/store"\nname = "host1"\nnameserver = "host1:7400"\nlisten = "192.0.2.1:7410"\nlog_file = "/data/store.log"\n' \
   > "$d/etc/dfs/store.toml"
 printf 'data = "/data/store-b"\nname = "host1-b"\nnameserver = "host1:7400"\nlisten = "127.0.0.1:7411"\n' > "$d/etc/dfs/store-b.toml"
-echo 'nameserver = "host1:7400"' > "$d/etc/dfs/http.toml"
+echo 'nameserver = "host1:7400"' | tee "$d/etc/dfs/s3.toml" > "$d/etc/dfs/http.toml"
 
 say "the first boot"
 cat > "$d/etc/boot-test" <<'T'
 . /etc/common
 systemd-sysusers dfs.conf
 dfs-nameserver --create-only --user dfs --replicas 1
-systemctl enable --now dfs-nameserver dfs-storaged dfs-http
+systemctl enable --now dfs-nameserver dfs-storaged dfs-http dfs-s3
 sleep 25
 ip address add 192.0.2.1/32 dev lo
 check "a store whose address comes late serves" healthy
@@ -24,12 +24,15 @@ mkdir /mnt/all /mnt/hand
 dfs-mount /mnt/all
 mkdir /mnt/all/home /mnt/all/plain
 mkdir -m 777 /mnt/all/web
-check "the daemons have given up root" runs_as dfs dfs-nameserver dfs-storaged dfs-http
+check "the daemons have given up root" runs_as dfs dfs-nameserver dfs-storaged dfs-http dfs-s3
 check "the gateway takes a file" curl -fsS --retry 20 -u ":$(dfs token create nobody /mnt/all/web)" -T /etc/hostname http://127.0.0.1:7470/
 systemctl enable --now dfs-storaged@b
 has_second_store() { for _ in $(seq 60); do dfs status | grep -q 'host1-b  *online' && return; sleep 1; done; return 1; }
 check "a second disk joins" has_second_store
 check "the gateway survives a reload" eval 'systemctl reload dfs-http && sleep 3 && systemctl -q is-active dfs-http'
+check "the S3 gateway is ready" curl -fsS --retry 20 http://127.0.0.1:7471/.dfs/readyz
+check "the expiry timer outlasts one gateway" eval 'systemctl stop dfs-s3 && systemctl -q is-active dfs-account-expiry.timer'
+systemctl disable dfs-s3
 systemd-analyze security | grep dfs-
 umount /mnt/all
 check "an automount mounts at the first use" timeout 60 touch /home/first
@@ -44,7 +47,7 @@ systemctl poweroff
 T
 boot "a store whose address comes late serves" "an automount mounts at the first use" "it is the cluster's" \
   "the name server starts again while /home is on DFS" "both are written" "the daemons have given up root" "the gateway takes a file" \
-  "a second disk joins" "the gateway survives a reload"
+  "a second disk joins" "the gateway survives a reload" "the S3 gateway is ready" "the expiry timer outlasts one gateway"
 
 say "the second boot"
 echo "host1:7400:/plain /mnt/plain dfs _netdev 0 0" >> "$d/etc/fstab"

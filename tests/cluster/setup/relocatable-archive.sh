@@ -31,8 +31,9 @@ mv "$ROOT/$name" "$bare/opt/a:b"
 ends_with 1 'cannot search' inside "/opt/a:b/setup.sh"
 ends_with 1 'writable by root alone' inside "/opt/a:b/setup.sh --install"
 ends_with 0 "$version is installed" inside "mv /opt/a:b '/opt/d f s'; chown -hR 0 /opt; '/opt/d f s/setup.sh' --install"
-unit=$bare/usr/local/lib/systemd/system/dfs-http.service
-ends_with 0 "${version#dfs }" inside "$(sed -n 's/^ExecStart=//p' "$unit") --version"
+for unit in "$bare"/usr/local/lib/systemd/system/dfs-{http,s3}.service; do
+  ends_with 0 "${version#dfs }" inside "$(sed -n 's/^ExecStart=//p' "$unit") --version"
+done
 
 say "joining and mounting"
 ends_with 0 mounted inside "dfs join $(invite host1 server)"

@@ -16,7 +16,8 @@ config init client subdir="/$odd" option=noatime,soft
 ends_with 2 twice config init http proxy=::1 proxy=::2
 python3 -c 'import sys, tomllib; assert tomllib.load(open(sys.argv[1], "rb")) == {"subdir": sys.argv[2], "option": ["noatime", "soft"]}' \
   "$ROOT/client.toml" "/$odd"
-for role in name store client http; do
+config init s3
+for role in name store client http s3; do
   ends_with 0 "$role.toml: ok" config check $role
   sed 's/^#\([a-z]\)/\1/' "$ROOT/$role.toml" > "$ROOT/all.toml"
   ends_with 0 ": ok" "$DFS" config check $role --file "$ROOT/all.toml"

@@ -26,3 +26,7 @@ told 2 listening
 "$DFS_BUILD/tools/dfs-http" --nameserver "unix:$ROOT/absent.sock" --listen "unix:$ROOT/http.sock" --log-level error &
 told 3 listening
 [ -S "$ROOT/http.sock" ] || fail "the gateway is ready before listening"
+
+"$DFS_BUILD/tools/dfs-s3" --nameserver "unix:$ROOT/absent.sock" --listen "unix:$ROOT/s3.sock" --log-level error &
+told 4 listening
+[ -S "$ROOT/s3.sock" ] || fail "the S3 gateway is ready before listening"
