@@ -66,6 +66,24 @@ Task<Outcome<std::vector<TreeEntry>>> DirectoryReader::next(uint32_t entriesMax)
   }
 }
 
+Task<Outcome<std::vector<Listing>>> DirectoryReader::nextNames(uint32_t entriesMax) {
+  auto err = co_await tree_.may(*directory_, kToRead | kToSearch);
+  if (err != Errno::OK) co_return err;
+  tree_.countOperation();
+  if (tree_.isOverLimit()) co_await tree_.awaitLimit();
+  auto& vfs = tree_.vfs();
+  auto handle = co_await vfs.opendir(directory_->ino);
+  if (!handle.ok()) co_return handle.err();
+  KJ_DEFER(vfs.releasedir(*handle));
+  for (;;) {
+    auto page = co_await vfs.readdir(directory_->ino, *handle, cookie_, entriesMax, false);
+    if (!page.ok() || page->empty()) co_return kj::mv(page);
+    cookie_ = page->back().cookie;
+    std::erase_if(*page, [](auto& one) { return one.name == "." || one.name == ".."; });
+    if (!page->empty()) co_return kj::mv(page);
+  }
+}
+
 Task<Outcome<std::vector<TreeEntry>>> listDirectory(Tree& tree, HeldInode directory) {
   std::vector<TreeEntry> all;
   DirectoryReader reader(tree, kj::mv(directory));

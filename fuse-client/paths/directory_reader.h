@@ -27,6 +27,8 @@ class DirectoryReader {
 
   Task<Outcome<std::vector<TreeEntry>>> next(uint32_t entriesMax = 256);
   // Without "." and ".."; empty: the end. NOT_DIR; ACCESS unless the user may read and search it.
+  Task<Outcome<std::vector<Listing>>> nextNames(uint32_t entriesMax);
+  // Goes on like next(), but without attributes. Only what is stored.
 
  private:
   Tree& tree_;

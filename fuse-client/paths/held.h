@@ -101,6 +101,7 @@ class OpenFile {
 
   const HeldInode& inode() const { return inode_; }
   FileHandle handle() const { return handle_; }
+  void chargeTo(uint32_t uid) { uid_ = uid; }  // its reads and writes count as that user's load
 
   kj::Promise<Outcome<kj::Array<kj::byte>>> read(uint64_t offset, uint32_t bytes);
   // At most kReadBytesMax; shorter only at the end of the file.

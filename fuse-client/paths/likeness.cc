@@ -33,12 +33,12 @@ bool outlastsNewMode(const std::string& name) {
   return outlastsWrites(name) && !isList(name);
 }
 
-Task<Errno> copyAttributes(Tree& tree, Attr from, Attr to, Choice chosen) {
+Task<Errno> copyAttributes(Tree& tree, Attr from, Attr to, Choice chosen, std::string except = "") {
   if (!from.xattrs) co_return Errno::OK;
   auto names = co_await tree.vfs().listxattr(from.ino, tree.caller());
   if (!names.ok()) co_return names.err();
   for (auto& name : *names) {
-    if (!chosen(name)) continue;
+    if (!chosen(name) || name == except) continue;
     auto value = co_await tree.vfs().getxattr(from.ino, name);
     if (value.err() == Errno::NO_DATA) continue;
     if (!value.ok()) co_return value.err();
@@ -227,7 +227,8 @@ Task<Outcome<HeldInode>> madeWritable(Tree& tree, HeldInode directory) {
   co_return directory.with(*attr);
 }
 
-Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode) {
+Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode,
+                    std::string exceptAttribute) {
   auto now = co_await tree.vfs().getattr(ino);
   if (!now.ok()) co_return now.err();
   auto& successor = *now;
@@ -236,7 +237,8 @@ Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> m
   auto err = owned.err();
   if (err == Errno::OK) err = co_await dropLists(ofRoot, successor);
   Choice kept = mode ? outlastsNewMode : outlastsWrites;
-  if (err == Errno::OK) err = co_await copyAttributes(ofRoot, old, successor, kept);
+  if (err == Errno::OK)
+    err = co_await copyAttributes(ofRoot, old, successor, kept, exceptAttribute);
   SetAttr set;
   set.mode = true;
   set.to.mode = modeOfSuccessor({old.mode, old.uid, old.gid}, mode, successor.uid, successor.gid);

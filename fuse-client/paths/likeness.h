@@ -32,7 +32,8 @@ Task<Outcome<bool>> hasAttributesOf(Tree& tree, Attr from, Attr to);
 Task<Outcome<HeldInode>> madeWritable(Tree& tree, HeldInode directory);
 // Gives its owner all rights, if that is the user and not root.
 
-Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode);
+Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode,
+                    std::string exceptAttribute = "");
 // All that writing in place would have left of the old file: with root's rights, for it gives the
 // new one away. mode: as in modeOfSuccessor(); with it there is no access list.
 // REQUIRES: the user owns `old` or may write it.

@@ -65,7 +65,7 @@ Task<Errno> giveName(Tree& tree, HeldInode file, Spot spot, Finishing how) {
   if (!inherits.ok()) co_return inherits.err();
   if (*inherits) {
     if (!mayChmod(tree.caller(), **spot.inode)) how.mode.reset();
-    auto err = co_await succeed(tree, **spot.inode, file->ino, how.mode);
+    auto err = co_await succeed(tree, **spot.inode, file->ino, how.mode, how.ownAttribute);
     if (err != Errno::OK) co_return err;
   }
   if (!how.part.empty()) {

@@ -37,6 +37,7 @@ struct Finishing {
   bool durable = true;    // the name is on disk too before the answer; the contents always are
   std::optional<uint32_t> mode = std::nullopt;
   // Instead of the old file's mode and access list, if the user could change these.
+  std::string ownAttribute = {};  // an extended attribute that the old file does not pass on
 };
 
 Task<Errno> mayTake(Tree& tree, Spot spot, IfTaken ifTaken);

@@ -69,4 +69,18 @@ Task<Outcome<uint64_t>> VersionReader::copyTo(OpenFile& target, uint64_t offset)
   co_return *bytes;
 }
 
+Task<Errno> VersionReader::copyRange(uint64_t offset, uint64_t bytes, OpenFile& target,
+                                     uint64_t targetOffset) {
+  for (uint64_t done = 0; done < bytes;) {
+    auto copied = co_await vfs_.copyRange(file_.handle(), offset + done, target.handle(),
+                                          targetOffset + done, bytes - done, nullptr);
+    if (!copied.ok()) co_return copied.err();
+    auto err = *copied == 0 ? kFileChanged : Errno::OK;
+    if (err == Errno::OK) err = co_await verify();
+    if (err != Errno::OK) co_return err;
+    done += *copied;
+  }
+  co_return Errno::OK;
+}
+
 }  // namespace dfs

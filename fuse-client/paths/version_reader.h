@@ -32,6 +32,8 @@ class VersionReader {
   Task<Outcome<uint64_t>> copyTo(OpenFile& target, uint64_t offset);
   // Copies at least one byte to the same offset there, and returns how many. After kFileChanged the
   // target is of no use. REQUIRES: offset < size().
+  Task<Errno> copyRange(uint64_t offset, uint64_t bytes, OpenFile& target, uint64_t targetOffset);
+  // All of that range, likewise.
   uint64_t size() const { return verified_.size; }
 
  private:

@@ -21,7 +21,7 @@ struct FuzzTarget {
   Seeds (*seeds)(kj::WaitScope& scope);
 };
 
-extern const FuzzTarget kBackups, kErrands, kFrames, kHttp, kInvitations, kMirror;
+extern const FuzzTarget kBackups, kErrands, kFrames, kHttp, kInvitations, kMirror, kS3;
 
 void verify(bool holds, const char* claim);
 // Aborts, for an exception could be taken for a refusal.

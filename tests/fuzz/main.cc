@@ -13,8 +13,8 @@
 namespace dfs::fuzz {
 namespace {
 
-constexpr const FuzzTarget* kTargets[] = {&kBackups, &kErrands,     &kFrames,
-                                          &kHttp,    &kInvitations, &kMirror};
+constexpr const FuzzTarget* kTargets[] = {&kBackups,     &kErrands, &kFrames, &kHttp,
+                                          &kInvitations, &kMirror,  &kS3};
 
 const FuzzTarget* chosen = nullptr;
 

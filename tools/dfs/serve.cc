@@ -1,4 +1,4 @@
-// dfs serve http: becomes dfs-http, which reads the options itself.
+// dfs serve http|s3: becomes dfs-http or dfs-s3, which reads the options itself.
 
 #include "common/host/launch.h"
 #include "common/program/command_failure.h"
@@ -26,6 +26,9 @@ void addServe(Tool& tool) {
       verb->add_subcommand("http", "Serve HTTP and WebDAV, for curl, browsers and file managers");
   http->prefix_command()->set_help_flag();
   tool.setAction(http, [http]() { return become("dfs-http", http->remaining()); });
+  auto* s3 = verb->add_subcommand("s3", "Serve S3, for data tools and backup programs");
+  s3->prefix_command()->set_help_flag();
+  tool.setAction(s3, [s3]() { return become("dfs-s3", s3->remaining()); });
 }
 
 }  // namespace dfs

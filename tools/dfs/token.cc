@@ -34,6 +34,7 @@ struct TokenArguments {
   bool readOnly = false;
   bool noHistory = false;
   bool admin = false;
+  bool s3 = false;
   bool json = false;
 };
 
@@ -41,6 +42,20 @@ using TokenWork = Task<void> (*)(State& state, const Caller& self, const TokenAr
 
 bool isOwnedBy(const Identity& identity, const Caller& self) {
   return self.uid == 0 || identity.caller.uid == self.uid;
+}
+
+std::string s3Configuration(const std::string& secret, bool asJson) {
+  auto accessKey = accessKeyIn(tokenHash(secret));
+  if (asJson) {
+    nlohmann::ordered_json json{{"schema", 1}, {"accessKey", accessKey}, {"secretKey", secret}};
+    return dumped(kj::mv(json), 2);
+  }
+  return "# For ~/.aws/config. Put your gateway's address in endpoint_url; older clients need "
+         "--endpoint-url.\n"
+         "[profile dfs]\naws_access_key_id = " +
+         accessKey + "\naws_secret_access_key = " + secret +
+         "\nendpoint_url = http://127.0.0.1:7471\nregion = us-east-1\n"
+         "s3 =\n  addressing_style = path\n  signature_version = s3v4";
 }
 
 Task<void> createOne(State& state, const Caller& self, const TokenArguments& a) {
@@ -64,8 +79,9 @@ Task<void> createOne(State& state, const Caller& self, const TokenArguments& a) 
   auto top = co_await tree.find(path + "/");
   if (!top.ok()) failErrno(path + " in the cluster, for " + a.word, top.err());
   auto writes = co_await tree.may(**top, kToWrite);
-  auto secret = co_await createToken(state, identity, lifeSec, self.uid);
-  std::cout << secret << "\n";
+  auto secret = co_await createToken(state, identity, lifeSec, self.uid,
+                                     a.s3 ? TokenKind::S3 : TokenKind::HTTP);
+  std::cout << (a.s3 ? s3Configuration(secret, a.json) : secret) << "\n";
   if (writes != Errno::OK && !a.readOnly && !a.admin) {
     std::cerr << "dfs: " << shown(a.word) << " may not write in " << shown(path)
               << " itself; chown or chmod on a mount changes that\n";
@@ -81,6 +97,8 @@ nlohmann::ordered_json jsonOf(const Token& token) {
                                  {"expires", nullptr}};
   if (token.expires != 0) json["expires"] = isoTime(token.expires);
   json["admin"] = who.admin;
+  json["accessKey"] = nullptr;
+  if (token.isS3Key) json["accessKey"] = accessKeyIn(token.hash);
   json["label"] = token.label;
   json["parent"] = nullptr;
   if (!token.ancestors.empty()) json["parent"] = tokenId(token.ancestors.back());
@@ -97,7 +115,7 @@ Task<void> listAll(State& state, const Caller& self, const TokenArguments& a) {
     auto& who = token.identity;
     if (!isOwnedBy(who, self)) continue;
     list.push_back(jsonOf(token));
-    auto may = rightsText(who);
+    auto may = rightsText(who) + (token.isS3Key ? ",s3" : "");
     rows.push_back({tokenId(token.hash), who.user, may, isoTime(token.created),
                     token.expires == 0 ? "never" : isoTime(token.expires), pathOf(who.subtree)});
     auto parent = token.ancestors.empty() ? "" : tokenId(token.ancestors.back());
@@ -128,14 +146,20 @@ bool isTokenOf(const Identity& identity, const std::string& user, const std::set
   return uids.contains(identity.caller.uid);  // under whatever spelling
 }
 
+bool isNamedBy(const Token& token, const std::string& word) {
+  return tokenId(token.hash) == word || token.hash == tokenHash(word) ||
+         token.hash == hashOfAccessKey(word) ||
+         token.hash == hashOfAccessKey(accessKeyIn(tokenHash(word)));
+}
+
 Task<void> revokeSome(State& state, const Caller& self, const TokenArguments& a) {
   auto tokens = co_await listTokens(state);
   auto uids = a.user.empty() ? std::set<uint32_t>() : uidsOf(a.user, tokens);
   std::set<std::string> hashes;
   std::string report;
   for (auto& token : tokens) {
-    bool meant = a.user.empty() ? tokenId(token.hash) == a.word || token.hash == tokenHash(a.word)
-                                : isTokenOf(token.identity, a.user, uids);
+    bool meant =
+        a.user.empty() ? isNamedBy(token, a.word) : isTokenOf(token.identity, a.user, uids);
     if (!meant || !isOwnedBy(token.identity, self)) continue;
     hashes.insert(token.hash);
     report += "revoked " + tokenId(token.hash) + " of " + shown(token.identity.user) + "\n";
@@ -218,7 +242,7 @@ void dfs::addToken(Tool& tool) {
         ->type_name("PATH");
     tool.setAction(verb, [&tool, a, work]() { return gateway::perform(tool.where, work, *a); });
   };
-  auto token = tool.addFamily("token", "Manage access tokens for `dfs serve http`");
+  auto token = tool.addFamily("token", "Manage access tokens for `dfs serve`");
 
   auto create =
       token->add_subcommand("create", "Create a token and print it; it is shown only once");
@@ -230,7 +254,13 @@ void dfs::addToken(Tool& tool) {
       ->type_name("DIR");
   create->add_flag("--read-only", a->readOnly, "Allow reading only");
   create->add_flag("--no-history", a->noHistory, "Deny access to old versions and deleted files");
-  create->add_flag("--admin", a->admin, "Also show load, and edit quotas, schedules and limits");
+  auto* admin = create->add_flag("--admin", a->admin,
+                                 "Also show load, and edit quotas, schedules and limits");
+  auto* s3 = create
+                 ->add_flag("--s3", a->s3,
+                            "Create a key pair for `dfs serve s3`, and print a configuration")
+                 ->excludes(admin);
+  create->add_flag("--json", a->json, "With --s3: print the key pair as JSON")->needs(s3);
   create->add_option("--for", a->life, "Expire after this time, like 12h or 90d")
       ->type_name("TIME");
   does(create, gateway::createOne);
@@ -240,7 +270,7 @@ void dfs::addToken(Tool& tool) {
   does(list, gateway::listAll);
 
   auto revoke = token->add_subcommand("revoke", "Revoke a token on all gateways at once");
-  revoke->add_option("id", a->word, "Id from `dfs token ls`, or the token itself");
+  revoke->add_option("id", a->word, "Id from `dfs token ls`, the token itself, or an access key");
   revoke->add_option("--user", a->user, "Instead of an id: all tokens of this user name or uid")
       ->type_name("USER");
   does(revoke, gateway::revokeSome);

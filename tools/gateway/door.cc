@@ -47,15 +47,6 @@ void refuseForeignChange(const Request& request) {
     refuse(403, "a page of another site may change nothing here");
 }
 
-void refuseCleartext(const Request& request, const Door& door) {
-  auto& peer = request.peer;
-  if (isShielded(request, door) || peer.starts_with("127.") || peer == "::1") return;
-  refuse(
-      403,
-      "tokens are not accepted over plain HTTP; start the gateway with --cert, or with --proxy " +
-          peer + " if that machine terminates TLS for it");
-}
-
 void checkCookieUse(const Request& request) {
   // SameSite does not keep out the other hosts of the same domain, nor other ports.
   if (isForeign(request) && !isNavigation(request))
@@ -66,6 +57,15 @@ void checkCookieUse(const Request& request) {
 }
 
 }  // namespace
+
+void refuseCleartext(const Request& request, const Door& door) {
+  auto& peer = request.peer;
+  if (isShielded(request, door) || peer.starts_with("127.") || peer == "::1") return;
+  refuse(
+      403,
+      "tokens are not accepted over plain HTTP; start the gateway with --cert, or with --proxy " +
+          peer + " if that machine terminates TLS for it");
+}
 
 bool onlyReads(std::string_view method) {
   return method == "GET" || method == "HEAD" || method == "PROPFIND" || method == "OPTIONS";

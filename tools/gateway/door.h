@@ -14,6 +14,7 @@ struct Door {
   std::vector<std::string> proxies;  // numeric hosts that end TLS for it
 };
 
+void refuseCleartext(const Request& request, const Door& door);  // 403: it has crossed a network
 bool onlyReads(std::string_view method);
 
 std::string tokenOf(const Request& request);  // the Bearer token or the Basic password, unchecked

@@ -1,15 +1,17 @@
 #pragma once
-// The gateway: one session of a cluster, served over HTTP.
+// The gateway: one session of a cluster, served by one protocol over HTTP.
 //
 // Thread: the loop's. Owner: main().
 // Invariant: it keeps nothing that another gateway would need, so it may be killed at any moment.
 
 #include "tools/gateway/http/server.h"
-#include "tools/gateway/state/identity.h"
+#include "tools/gateway/protocol.h"
 
 namespace dfs::gateway {
 
 struct GatewayOptions {
+  std::string program;  // its name in `dfs status` and `dfs top`
+  NewProtocol newProtocol = nullptr;
   std::vector<std::string> nameservers;
   std::string host;  // for `dfs status`
   ServerOptions server;

@@ -147,7 +147,7 @@ Response capabilities() {
 
 Response refusalResponse(const Request& request, const page::Context& context,
                          const Refusal& refusal) {
-  auto& [status, sentence] = refusal;
+  auto& [status, sentence, code] = refusal;
   if (wantsHtml(request)) return {status, kHtmlType, page::error(context, status, sentence)};
   if (request.fields["accept"].starts_with(kJsonType))
     return {status, kJsonType, jsonError(status, sentence)};

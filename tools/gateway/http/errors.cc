@@ -52,6 +52,13 @@ Refusal refusalOf(Errno err) {
   }
 }
 
+Refusal refusalFor(const kj::Exception& failure) {
+  if (auto refusal = refusalIn(failure)) return *refusal;
+  KJ_LOG(ERROR, "a request failed", failure);
+  if (failure.getType() != kj::Exception::Type::FAILED) return refusalOf(errnoOf(failure));
+  return {500, "the gateway has failed; its log says more"};
+}
+
 void refuse(Errno err) {
   auto refusal = refusalOf(err);
   refuse(refusal.status, refusal.sentence);

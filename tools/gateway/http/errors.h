@@ -11,6 +11,7 @@ namespace dfs::gateway {
 
 Refusal refusalOf(Errno err);  // IO, which is also how a wait for servers ends, is 503
 [[noreturn]] void refuse(Errno err);
+Refusal refusalFor(const kj::Exception& failure);  // logs one that is no refusal
 
 // must(): the value, or a refusal.
 inline void must(Errno err) {

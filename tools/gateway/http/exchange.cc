@@ -201,7 +201,8 @@ MHD_Result Exchange::queueResponse() {
   }
   if (made == nullptr) return MHD_NO;
   KJ_DEFER(MHD_destroy_response(made));
-  for (auto& [name, value] : response_->fields) MHD_add_response_header(made, name, value.c_str());
+  for (auto& [name, value] : response_->fields)
+    MHD_add_response_header(made, name.c_str(), value.c_str());
   return MHD_queue_response(connection_, response_->status, made);
 }
 
@@ -212,7 +213,7 @@ void Exchange::interrupt() {
   interrupted_ = true;
   auto text = statusLine(response_->status) + "\r\nConnection: close\r\n";
   response_->add("Content-Length", std::to_string(response_->text.size()));
-  for (auto& [name, value] : response_->fields) text += std::string(name) + ": " + value + "\r\n";
+  for (auto& [name, value] : response_->fields) text += name + ": " + value + "\r\n";
   text += "\r\n" + response_->text;
   if (auto tls = MHD_get_connection_info(connection_, MHD_CONNECTION_INFO_GNUTLS_SESSION)) {
     gnutls_record_send(static_cast<gnutls_session_t>(tls->tls_session), text.data(), text.size());

@@ -15,7 +15,7 @@ constexpr const char* kDateForm = "%a, %d %b %Y %H:%M:%S GMT";
 
 void Fields::add(std::string_view name, std::string_view value) {
   auto [field, isNew] = values_.try_emplace(lowered(name));
-  if (!isNew) field->second += ", ";
+  if (!isNew) field->second += ',';
   field->second += trimmed(value);
 }
 

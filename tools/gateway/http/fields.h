@@ -20,6 +20,9 @@ class Fields {
   void add(std::string_view name, std::string_view value);  // repeats are joined by commas
   bool has(std::string_view name) const { return values_.contains(name); }
   std::string_view operator[](std::string_view name) const;  // empty if it is absent
+  void erase(const std::string& name) { values_.erase(name); }
+  auto begin() const { return values_.begin(); }  // pairs of name and value, sorted
+  auto end() const { return values_.end(); }
 
  private:
   std::map<std::string, std::string, std::less<>> values_;

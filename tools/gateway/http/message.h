@@ -47,16 +47,18 @@ struct Response {
       : status(code), text(kj::mv(body)) {
     add("Content-Type", kj::mv(type));
   }
-  void add(const char* name, std::string value) { fields.emplace_back(name, kj::mv(value)); }
+  void add(std::string name, std::string value) {
+    fields.emplace_back(kj::mv(name), kj::mv(value));
+  }
   void addUnlessThere(const char* name, const char* value) {
     for (auto& field : fields) {
-      if (std::string_view(field.first) == name) return;
+      if (field.first == name) return;
     }
     add(name, value);
   }
 
   unsigned status;
-  std::vector<std::pair<const char*, std::string>> fields;
+  std::vector<std::pair<std::string, std::string>> fields;
   std::string text;                // the body, unless there is a stream
   kj::Own<Output> stream;          // is not asked in the answer to a HEAD
   std::optional<uint64_t> length;  // of the stream, if it is known

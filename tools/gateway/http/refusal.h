@@ -15,9 +15,11 @@ namespace dfs::gateway {
 struct Refusal {
   unsigned status;
   std::string sentence;
+  std::string code = {};  // for a protocol that has error codes of its own; one word
 };
 
 [[noreturn]] void refuse(unsigned status, const std::string& sentence);
+[[noreturn]] void refuse(unsigned status, const std::string& code, const std::string& sentence);
 std::optional<Refusal> refusalIn(const kj::Exception& exception);  // nothing: another failure
 
 }  // namespace dfs::gateway

@@ -12,6 +12,13 @@
 namespace dfs::gateway {
 namespace {
 
+std::string hostNameOf(std::string_view authority) {
+  if (authority.find('@') != authority.npos) takeUntil(authority, '@');
+  return lowered(takeUntil(authority, authority.starts_with('[') ? ']' : ':'));
+}
+
+}  // namespace
+
 std::string percentDecoded(std::string_view text) {
   auto bytes = kj::decodeBinaryUriComponent(kj::arrayPtr(text.data(), text.size()));
   if (bytes.hadErrors) refuse(400, "a % in a URL needs two hex digits; write % itself as %25");
@@ -26,13 +33,6 @@ std::string_view withoutHost(std::string_view url) {
   }
   return url.substr(std::min(url.find_first_of("/?", 2), url.size()));
 }
-
-std::string hostNameOf(std::string_view authority) {
-  if (authority.find('@') != authority.npos) takeUntil(authority, '@');
-  return lowered(takeUntil(authority, authority.starts_with('[') ? ']' : ':'));
-}
-
-}  // namespace
 
 Target parseTarget(std::string_view url) {
   if (url.find('#') != url.npos) refuse(400, "write a # in a name as %23");

@@ -23,6 +23,9 @@ struct Target {
 Target parseTarget(std::string_view url);
 // "/a/b?c=d", or a whole URL, whose scheme and host are passed over. The query's at-hex becomes at.
 
+std::string_view withoutHost(std::string_view url);
+std::string percentDecoded(std::string_view text);
+
 bool isOnHost(std::string_view url, std::string_view host);
 // Ports are not compared: proxies drop them. A bare path is on every host.
 

@@ -8,13 +8,13 @@ namespace dfs::gateway {
 namespace {
 
 constexpr size_t kXmlDepthMax = 32;
-constexpr size_t kXmlMemoryMax = 512u
-                                 << 10;  // each use of a short prefix costs its whole namespace
+constexpr size_t kXmlMemoryPerByte = 8;  // each use of a short prefix costs its whole namespace
 constexpr char kAfterSpace = '\n';
 constexpr std::string_view kXmlSpace = "http://www.w3.org/XML/1998/namespace";
 
 struct XmlBuilder {
   XML_Parser parser;
+  size_t memoryMax;
   std::vector<XmlElement> open{1};  // the first stands for the document
   size_t memory = 0;
 
@@ -29,10 +29,10 @@ struct XmlBuilder {
   }
   void begin(const char* name, const char** pairs) {
     open.push_back({nameOf(name)});
-    for (; *pairs != nullptr && memory <= kXmlMemoryMax; pairs += 2) {
+    for (; *pairs != nullptr && memory <= memoryMax; pairs += 2) {
       open.back().attributes.emplace_back(nameOf(pairs[0]), pairs[1]);
     }
-    if (open.size() > kXmlDepthMax + 1 || memory > kXmlMemoryMax) stop();
+    if (open.size() > kXmlDepthMax + 1 || memory > memoryMax) stop();
   }
   void end() {
     auto whole = std::move(open.back());
@@ -62,11 +62,11 @@ const XmlElement* XmlElement::davChild(std::string_view local) const {
   return nullptr;
 }
 
-std::optional<XmlElement> parseXml(std::string_view document) {
-  if (document.size() > kXmlBytesMax) return {};
+std::optional<XmlElement> parseXml(std::string_view document, size_t bytesMax) {
+  if (document.size() > bytesMax) return {};
   XML_Parser parser = XML_ParserCreateNS(nullptr, kAfterSpace);
   std::unique_ptr<XML_ParserStruct, decltype(&XML_ParserFree)> owner(parser, &XML_ParserFree);
-  XmlBuilder builder{parser};
+  XmlBuilder builder{parser, kXmlMemoryPerByte * bytesMax};
   XML_SetUserData(parser, &builder);
   XML_SetElementHandler(
       parser,

@@ -29,9 +29,9 @@ struct XmlElement {
 
 inline constexpr size_t kXmlBytesMax = 64u << 10;
 
-std::optional<XmlElement> parseXml(std::string_view document);
-// Nothing if it is not well-formed, has a DOCTYPE, is nested deeper than 32, or would take more
-// than 512 KiB of memory.
+std::optional<XmlElement> parseXml(std::string_view document, size_t bytesMax = kXmlBytesMax);
+// Nothing if it is longer, is not well-formed, has a DOCTYPE, is nested deeper than 32, or would take
+// more than 8 times bytesMax of memory.
 
 std::string xmlOf(const XmlElement& element);   // declares its namespaces, so it may stand anywhere
 std::string xmlEscaped(std::string_view utf8);  // for text and attributes

@@ -26,6 +26,14 @@ Task<void> checkWrite(Call& call, Names names, Spot spot) {
   co_await checkDavLocks(call, names, spot.inode ? Change::CONTENTS : Change::NAME);
 }
 
+Task<void> annotate(Call& call, OpenFile& file, const Annotation& annotation) {
+  if (!annotation.valueFor) co_return;
+  auto& vfs = call.tree.vfs();
+  auto attr = co_await must(vfs.getattr(file.inode()->ino));
+  co_await must(vfs.setxattr(attr.ino, annotation.name, copyOf(annotation.valueFor(attr)),
+                             Vfs::Replace::EITHER, Caller()));
+}
+
 }  // namespace
 
 Task<OpenFile> admit(Call& call, Names names, uint64_t bytes) {
@@ -52,8 +60,9 @@ Task<OpenFile> admitCopy(Call& call, Names names, OpenFile& file, uint64_t bytes
   co_return kj::mv(copy);
 }
 
-Task<Arrived> commit(Call& call, Names names, OpenFile& written) {
+Task<Arrived> commit(Call& call, Names names, OpenFile& written, Annotation annotation) {
   co_await call.confirmLogin();
+  co_await annotate(call, written, annotation);
   std::optional<OpenFile> copy;
   for (unsigned tries = 0; tries < kCommitTries; ++tries) {
     auto& file = copy ? *copy : written;
@@ -71,12 +80,14 @@ Task<Arrived> commit(Call& call, Names names, OpenFile& written) {
     co_await checkWrite(call, names, spot);
     spot.expecting = expectedOfTarget(call);
     Finishing how{spot.inode ? IfTaken::OVERWRITE : IfTaken::REFUSE, mtimeOf(call)};
+    how.ownAttribute = annotation.name;
     auto named = co_await finishFile(call.tree, file, spot, how);
     if (named.err() == Errno::X_DEV) {  // another storage policy applies there by now
       turn.reset();
       auto attr = co_await must(call.tree.vfs().getattr(file.inode()->ino));
       auto fresh = co_await admitCopy(call, names, file, attr.size);
       copy.emplace(kj::mv(fresh));
+      co_await annotate(call, *copy, annotation);
     } else if (named.err() != Errno::EXIST) {
       co_return Arrived{must(kj::mv(named)), spot.inode.has_value()};
     }

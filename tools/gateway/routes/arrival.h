@@ -11,6 +11,8 @@
 
 #include "tools/gateway/routes/call.h"
 
+#include <functional>
+
 namespace dfs::gateway {
 
 Task<OpenFile> admit(Call& call, Names names, uint64_t bytes = 0);
@@ -23,7 +25,12 @@ struct Arrived {
   Attr attr;
   bool replaced;
 };
-Task<Arrived> commit(Call& call, Names names, OpenFile& written);
+struct Annotation {
+  // An extended attribute that describes the contents. The file that is replaced does not pass it on.
+  std::string name = {};
+  std::function<std::string(const Attr&)> valueFor = {};  // not set: the new file has none
+};
+Task<Arrived> commit(Call& call, Names names, OpenFile& written, Annotation annotation = {});
 // Contents and name are on disk. X-OC-Mtime gives the time. REQUIRES: its writes were answered.
 
 }  // namespace dfs::gateway

@@ -23,6 +23,7 @@ void refuseReserved(const Call& call, const Names& names, const Spot& spot) {
 }  // namespace
 
 bool Call::isReserved(const std::string& nameAtTheTop) const {
+  if (!accessKey.empty()) return false;
   return nameAtTheTop == kStateName || (secret.empty() && isProbe(nameAtTheTop));
 }
 
@@ -130,7 +131,13 @@ Response Call::changed(std::string pageUrl) const {
 }
 
 Task<void> Call::confirmLogin() {
-  auto now = co_await services.logins.identify(secret);
+  Identity now;
+  if (accessKey.empty()) {
+    now = co_await services.logins.identify(secret);
+  } else {
+    auto key = co_await services.logins.s3Key(accessKey);
+    now = co_await services.logins.identityOf(kj::mv(key));
+  }
   auto& groups = now.caller.groups;
   for (auto gid : identity.caller.groups) {
     if (std::find(groups.begin(), groups.end(), gid) == groups.end())

@@ -32,6 +32,8 @@ struct Services {
   uint64_t bytesReceived = 0;
 };
 
+Validators validatorsOf(const Attr& attr);
+
 struct Call {
   Services& services;
   Request& request;
@@ -41,6 +43,8 @@ struct Call {
   Tree tree;                  // the identity's subtree
   std::string at;             // ?at= as a name in .snap; empty: the present
   std::string userName = {};  // for pages, if the identity has only ids
+  std::string accessKey = {};                            // only over S3
+  Validators (*validators)(const Attr&) = validatorsOf;  // that its conditions name
 
   std::string_view field(std::string_view name) const { return request.fields[name]; }
   bool asks(const char* key) const { return target.query.contains(key); }
@@ -94,7 +98,6 @@ Task<void> chargeRequest(Services& services, uint32_t uid);
 
 bool isProbe(std::string_view name);  // healthz, readyz, metrics
 bool wantsHtml(const Request& request);
-Validators validatorsOf(const Attr& attr);
 page::Entry entryOf(std::string name, const Attr& attr);
 void addWarning(Response& response, const std::string& text);  // DFS-Warning, unless it is empty
 Response redirect(unsigned status, std::string url);

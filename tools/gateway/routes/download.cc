@@ -12,10 +12,6 @@
 namespace dfs::gateway {
 namespace {
 
-std::string rangeText(ByteRange range, uint64_t size) {
-  return kj::str("bytes ", range.from, '-', range.end - 1, '/', size).cStr();
-}
-
 std::deque<Section> layOut(Response& response, const std::vector<ByteRange>& ranges,
                            const std::string& type, uint64_t size) {
   if (ranges.size() == 1) {
@@ -51,19 +47,6 @@ Response unsatisfiable(uint64_t size) {
   Response response(416, kTextType, "the range lies past the end of the file\n");
   response.add("Content-Range", "bytes */" + std::to_string(size));
   return response;
-}
-
-Task<void> giveBody(Response& response, kj::Own<FileOutput> output) {
-  if (*response.length > kSmallPieceBytes) {
-    co_await output->begin();
-    response.stream = kj::mv(output);
-    co_return;
-  }
-  // It goes out in one packet with the header.
-  while (response.text.size() < *response.length) {
-    auto piece = co_await output->next();
-    response.text.append(piece.asChars().begin(), piece.size());
-  }
 }
 
 Task<Response> getVersion(Call& call, HeldInode inode) {

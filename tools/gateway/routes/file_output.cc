@@ -46,6 +46,23 @@ void FileOutput::askNext() {
   ahead_.push_back(read.then(kj::mv(count)).eagerlyEvaluate(nullptr));
 }
 
+std::string rangeText(ByteRange range, uint64_t size) {
+  return kj::str("bytes ", range.from, '-', range.end - 1, '/', size).cStr();
+}
+
+Task<void> giveBody(Response& response, kj::Own<FileOutput> output) {
+  if (*response.length > kSmallPieceBytes) {
+    co_await output->begin();
+    response.stream = kj::mv(output);
+    co_return;
+  }
+  // It goes out in one packet with the header.
+  while (response.text.size() < *response.length) {
+    auto piece = co_await output->next();
+    response.text.append(piece.asChars().begin(), piece.size());
+  }
+}
+
 Task<void> retryIfChanged(Call& call, HeldInode inode,
                           kj::Function<kj::Promise<void>(HeldInode)> begin) {
   for (uint32_t tries = 1;; ++tries) {

@@ -35,6 +35,9 @@ class FileOutput final : public Output {
   size_t lastBytes_ = 0;
 };
 
+std::string rangeText(ByteRange range, uint64_t size);                // for Content-Range
+Task<void> giveBody(Response& response, kj::Own<FileOutput> output);  // REQUIRES: its length is set
+
 Task<void> retryIfChanged(Call& call, HeldInode inode,
                           kj::Function<kj::Promise<void>(HeldInode)> begin);
 // Calls `begin`, and again with fresh attributes if the file changed; kVersionTries times at most.

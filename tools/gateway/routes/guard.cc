@@ -44,7 +44,7 @@ bool submits(const Call& call, const DavLock& lock) {
 
 Task<void> checkConditions(Call& call, Names names, Spot spot) {
   std::optional<Validators> current;
-  if (spot.inode) current = validatorsOf(call.told(**spot.inode));
+  if (spot.inode) current = call.validators(call.told(**spot.inode));
   if (judge(call.request.fields, current, false) != Verdict::GO_ON) {
     refuse(412, current ? "the resource does not match the request's precondition; fetch it again"
                         : "the request expects a file that does not exist");

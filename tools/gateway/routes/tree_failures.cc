@@ -29,7 +29,7 @@ std::optional<Response> TreeFailures::multistatus(Errno result) const {
   if (members_.empty() || result == Errno::IO || exceededQuota()) refuseUnlessOk(result);
   auto xml = davOpening("multistatus");
   for (auto& [names, err] : members_) {
-    auto [status, sentence] = refusalOf(err);
+    auto [status, sentence, code] = refusalOf(err);
     xml += davResponse(
         names, false,
         davTag("status", statusLine(status)) + davTag("responsedescription", xmlEscaped(sentence)));

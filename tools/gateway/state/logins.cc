@@ -42,11 +42,22 @@ Task<Identity> Logins::identify(std::string secret) {
     co_return withAccount(*anonymous_, account);
   }
   auto token = co_await tokenBehind(state_, kj::mv(secret));
-  if (!token.identity.isNamed()) co_return kj::mv(token.identity);
-  co_return co_await follow(kj::mv(token));
+  co_return co_await identityOf(kj::mv(token));
 }
 
-Task<Identity> Logins::follow(Token token) {
+Task<Token> Logins::s3Key(std::string accessKey) {
+  std::optional<Token> token;
+  if (auto hash = hashOfAccessKey(accessKey)) token = co_await findToken(state_, *hash);
+  if (!token || !token->isS3Key) {
+    refuse(
+        401,
+        "this access key is unknown, revoked or expired; `dfs token create USER --s3` makes one");
+  }
+  co_return kj::mv(*token);
+}
+
+Task<Identity> Logins::identityOf(Token token) {
+  if (!token.identity.isNamed()) co_return kj::mv(token.identity);
   auto account = co_await inspect(token, kAccountStaleMs);
   if (!hasSiteAccounts_ && !surveyed_) co_await survey();
   bool exists = account && account->caller;

@@ -18,6 +18,9 @@ class Logins {
   // An empty secret is the anonymous user's. 401: the token or its account is gone. 503: the user
   // database does not answer.
 
+  Task<Token> s3Key(std::string accessKey);  // 401 likewise
+  Task<Identity> identityOf(Token token);
+
   Task<void> survey();
   // Looks at the tokens that nobody presents. To be called every few seconds.
 
@@ -26,7 +29,6 @@ class Logins {
   // By uid, the name in its newest token at the last survey.
 
  private:
-  Task<Identity> follow(Token token);
   Task<std::optional<AccountState>> inspect(Token token, uint64_t ageMsMax);
   // Looks its account up, and records what follows from the answer.
   Task<void> record(std::string name);

@@ -7,13 +7,13 @@ namespace dfs::gateway {
 namespace {
 
 const char* shelfName(Shelf which) {
-  static constexpr const char* kNames[] = {"tokens", "locks",    "uploads",
-                                           "turns",  "accounts", "logins"};
+  static constexpr const char* kNames[] = {"tokens",   "locks",  "uploads",   "turns",
+                                           "accounts", "logins", "multipart", "keys"};
   return kNames[static_cast<int>(which)];
 }
 
 bool mayBeMissing(Shelf which) {  // an upgraded cluster lacks it, and may be too full to make it
-  return which == Shelf::ACCOUNTS || which == Shelf::LOGINS;
+  return which == Shelf::ACCOUNTS || which == Shelf::LOGINS || which == Shelf::KEYS;
 }
 
 }  // namespace

@@ -13,7 +13,16 @@ namespace dfs::gateway {
 
 inline constexpr const char* kStateName = ".dfs";
 
-enum class Shelf { TOKENS, LOCKS, UPLOADS, TURNS, ACCOUNTS, LOGINS };  // TURNS is a file
+enum class Shelf {
+  TOKENS,
+  LOCKS,
+  UPLOADS,
+  TURNS,
+  ACCOUNTS,
+  LOGINS,
+  MULTIPART,
+  KEYS
+};  // TURNS is a file
 
 inline Caller rootOnBehalfOf(uint32_t uid) {  // the audit log names that user
   Caller root;
@@ -36,6 +45,7 @@ class State {
   int64_t nowSec() { return tree_.host().env().clock.wallTime().sec; }
 
   Task<HeldInode> shelf(Shelf which);  // made if it is missing
+  Task<bool> has(Shelf which);
   Task<Spot> spot(Shelf which, std::string name);
   Task<void> prepare();  // makes all now, for a full disk would not; and has no past kept of it
 
@@ -50,7 +60,6 @@ class State {
  private:
   Task<HeldInode> own(HeldInode parent, std::string name, schema::Kind kind);
   Task<HeldInode> top();
-  Task<bool> has(Shelf which);
 
   Tree tree_;
 };

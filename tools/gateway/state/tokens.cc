@@ -17,21 +17,30 @@ namespace dfs::gateway {
 namespace {
 
 constexpr size_t kTokenBytes = 20;
+constexpr size_t kAccessKeyDigits = 24, kTokenHashDigits = 64;
 
 std::optional<Token> tokenIn(Record record) {
   auto created = parseNumber(record.values["created"]);
   auto expires = parseNumber(record.values["expires"]);
   auto identity = identityIn(record.values);
   if (!identity || !created || !expires) return {};
-  return Token{kj::mv(record.name),       kj::mv(*identity),
-               int64_t(*created),         int64_t(*expires),
-               record.values["database"], record.values["passwd"] == "yes",
-               record.values["label"],    split(record.values["ancestors"], '.')};
+  return Token{kj::mv(record.name),         kj::mv(*identity),
+               int64_t(*created),           int64_t(*expires),
+               record.values["database"],   record.values["passwd"] == "yes",
+               record.values["label"],      split(record.values["ancestors"], '.'),
+               record.values["s3"] == "yes"};
 }
 
-Task<std::string> storeToken(State& state, Token token, uint32_t byUid) {
+Task<std::string> storeToken(State& state, Token token, uint32_t byUid,
+                             TokenKind kind = TokenKind::HTTP) {
   auto secret = std::string("dfs_") + kj::encodeHex(asBytes(newSecret(kTokenBytes))).cStr();
   Record record{tokenHash(secret), valuesOf(token.identity, !token.ancestors.empty())};
+  if (kind == TokenKind::S3) {
+    record.name = hashOfAccessKey(accessKeyIn(record.name)).value_or("");
+    record.values["s3"] = "yes";
+  }
+  // Apart from the token's record, which the audit log prints.
+  Record key{record.name, {{"secret", secret}}};
   record.values["created"] = std::to_string(token.created);
   record.values["expires"] = std::to_string(token.expires);
   if (!token.database.empty()) record.values["database"] = token.database;
@@ -42,6 +51,7 @@ Task<std::string> storeToken(State& state, Token token, uint32_t byUid) {
     list += (list.empty() ? "" : ".") + hash;
   }
   co_await state.write(Shelf::TOKENS, kj::mv(record), byUid);
+  if (kind == TokenKind::S3) co_await state.write(Shelf::KEYS, kj::mv(key));
   co_await state.sync();
   co_return secret;
 }
@@ -129,6 +139,17 @@ std::string tokenHash(std::string_view secret) {
   return kj::encodeHex(asBytes(sha256(secret))).cStr();
 }
 
+std::string accessKeyIn(const std::string& hash) {
+  return hash.substr(0, kAccessKeyDigits);
+}
+
+std::optional<std::string> hashOfAccessKey(std::string_view accessKey) {
+  if (accessKey.size() != kAccessKeyDigits ||
+      accessKey.find_first_not_of("0123456789abcdef") != std::string_view::npos)
+    return {};
+  return std::string(accessKey) + std::string(kTokenHashDigits - kAccessKeyDigits, '0');
+}
+
 bool Token::descendsFrom(const std::string& other) const {
   return std::ranges::count(ancestors, other) != 0;
 }
@@ -138,7 +159,8 @@ std::string rightsText(const Identity& identity) {
          (identity.history ? "" : ",no-history") + (identity.admin ? ",admin" : "");
 }
 
-Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec, uint32_t byUid) {
+Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec, uint32_t byUid,
+                              TokenKind kind) {
   co_await treeOf(state.tree().host(), identity);
   Token token;
   token.created = state.nowSec();
@@ -149,7 +171,7 @@ Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec,
   }
   token.identity = kj::mv(identity);
   co_await state.prepare();
-  co_return co_await storeToken(state, kj::mv(token), byUid);
+  co_return co_await storeToken(state, kj::mv(token), byUid, kind);
 }
 
 Task<std::string> deriveToken(State& state, Token parent, TokenRequest wanted,
@@ -171,6 +193,11 @@ Task<std::optional<Token>> findToken(State& state, std::string hash) {
   co_return token;
 }
 
+Task<std::string> s3SecretOf(State& state, std::string hash) {
+  auto values = co_await state.read(Shelf::KEYS, kj::mv(hash));
+  co_return values ? (*values)["secret"] : "";
+}
+
 Task<std::vector<Token>> listTokens(State& state) {
   auto tokens = co_await storedTokens(state);
   std::set<std::string> hashes;
@@ -188,6 +215,8 @@ Task<void> revokeTokens(State& state, std::set<std::string> hashes, uint32_t byU
   for (auto& hash : hashes) co_await state.erase(Shelf::TOKENS, hash, byUid);
   co_await state.sync();
   for (auto& hash : hashes) {
+    auto secret = co_await s3SecretOf(state, hash);
+    if (!secret.empty()) co_await state.erase(Shelf::KEYS, hash);
     std::array names{hash, hash + kMovedAccountSuffix};
     for (auto& name : names) {
       auto fact = co_await state.read(Shelf::ACCOUNTS, name);
@@ -208,6 +237,11 @@ Task<void> removeOrphanedTokens(State& state) {
     // Not by the list, which may lack a parent that was created while it was read.
     bool isValid = co_await tokensExist(state, token.ancestors);
     if (!isValid) co_await state.erase(Shelf::TOKENS, token.hash);
+  }
+  auto keys = co_await state.readAll(Shelf::KEYS);
+  for (auto& key : keys) {
+    auto token = co_await state.read(Shelf::TOKENS, key.name);
+    if (!token) co_await state.erase(Shelf::KEYS, key.name);
   }
 }
 

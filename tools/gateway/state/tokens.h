@@ -1,5 +1,5 @@
 #pragma once
-// Secrets that stand for an identity. The cluster keeps only their SHA-256.
+// Secrets that stand for an identity. The cluster keeps only their SHA-256, except of S3 keys.
 //
 // Thread: the loop's. Errors: refusals.
 // Invariants:
@@ -31,6 +31,7 @@ struct Token {
   bool inPasswdFile = false;
   std::string label;
   std::vector<std::string> ancestors;  // hashes, from the origin to its parent
+  bool isS3Key = false;                // its `hash` is hashOfAccessKey()
 
   const std::string& origin() const { return ancestors.empty() ? hash : ancestors.front(); }
   bool descendsFrom(const std::string& other) const;
@@ -51,19 +52,26 @@ inline std::string tokenId(const std::string& hash) {  // by which people name o
   return hash.substr(0, 12);
 }
 
+std::string accessKeyIn(const std::string& hash);  // of an S3 key, or the tokenHash() of its secret
+std::optional<std::string> hashOfAccessKey(std::string_view accessKey);  // nothing: it is malformed
+// The stored name of an S3 key. It is the SHA-256 of nothing known, so no Bearer token leads there.
+
 std::string rightsText(const Identity& identity);  // like "write,no-history"
 
-Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec, uint32_t byUid);
+enum class TokenKind { HTTP, S3 };
+Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec, uint32_t byUid,
+                              TokenKind kind = TokenKind::HTTP);
 // Returns the secret: "dfs_" and 160 random bits. lifeSec 0: for ever. It reads /etc, blocking.
 Task<std::string> deriveToken(State& state, Token parent, TokenRequest wanted, uint64_t patienceMs);
 // Likewise. 403: more than the parent has. 400, 409: a bound above. The path need not exist.
 
 Task<std::optional<Token>> findToken(State& state, std::string hash);  // only a valid one
+Task<std::string> s3SecretOf(State& state, std::string hash);          // empty: there is none
 Task<std::vector<Token>> listTokens(State& state);
 // Oldest first; with expired ones, but without those that have a revoked ancestor.
 Task<void> revokeTokens(State& state, std::set<std::string> hashes, uint32_t byUid);
 // And their descendants. Each call reads all tokens.
 Task<void> removeOrphanedTokens(State& state);
-// Descendants that an interrupted revocation, or one by an older program, has left behind.
+// Descendants and S3 secrets that an interrupted revocation, or one by an older program, has left behind.
 
 }  // namespace dfs::gateway

@@ -2,7 +2,9 @@
 
 #include "common/crypto/secrets.h"
 #include "common/text/split.h"
+#include "fuse-client/paths/text_attribute.h"
 #include "tools/gateway/http/message.h"
+#include "tools/gateway/state/multipart_uploads.h"
 
 namespace dfs::gateway {
 namespace {
@@ -34,10 +36,8 @@ Task<std::optional<Upload>> findUpload(State& state, std::string id) {
   auto part = co_await state.spot(Shelf::UPLOADS, partOf(id));
   auto note = co_await state.spot(Shelf::UPLOADS, id);
   if (!note.inode) co_return std::nullopt;
-  auto stored = co_await state.tree().vfs().getxattr((*note.inode)->ino, kNoteAttribute);
-  if (stored.err() == Errno::NO_DATA || stored.err() == Errno::STALE) co_return std::nullopt;
-  auto text = must(kj::mv(stored));
-  auto values = parseQuery({text.asChars().begin(), text.size()});
+  auto text = co_await must(textAttribute(state.tree().vfs(), (*note.inode)->ino, kNoteAttribute));
+  auto values = parseQuery(text);
   auto length = parseNumber(values["length"]);
   auto offset = part.inode ? parseNumber(values["offset"]) : length;
   if (!length || !offset) co_return std::nullopt;
@@ -94,7 +94,7 @@ Task<void> removeUploadsBefore(State& state, int64_t touched) {
 Task<Usage> pendingUploads(State& state, InodeId quota) {
   auto shelf = co_await state.shelf(Shelf::UPLOADS);
   DirectoryReader reader(state.tree(), shelf);
-  Usage pending;
+  Usage pending = co_await pendingMultipartUploads(state, quota);
   for (;;) {
     auto entries = co_await must(reader.next());
     if (entries.empty()) co_return pending;

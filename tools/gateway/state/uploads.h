@@ -31,6 +31,7 @@ Task<void> saveUpload(State& state, Upload& upload);
 Task<void> dropPart(State& state, const std::string& id);
 Task<void> removeUpload(State& state, std::string id);
 Task<void> removeUploadsBefore(State& state, int64_t touched);
-Task<Usage> pendingUploads(State& state, InodeId quota);  // what the unfinished ones will add to it
+Task<Usage> pendingUploads(State& state, InodeId quota);
+// What the unfinished ones, and multipart uploads, will add to it.
 
 }  // namespace dfs::gateway

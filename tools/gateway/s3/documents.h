@@ -1,0 +1,48 @@
+#pragma once
+// S3's XML: the few documents that clients send, the pieces of replies, and errors.
+//
+// Thread: any; values only. Errors: refusals (400).
+
+#include "common/base/ids.h"
+#include "tools/gateway/http/message.h"
+#include "tools/gateway/http/refusal.h"
+#include "tools/gateway/s3/digest.h"
+
+namespace dfs::gateway::s3 {
+
+inline constexpr size_t kDocumentBytesMax = 2U << 20;
+inline constexpr size_t kDeletesMax = 1000;
+inline constexpr uint32_t kPartsMax = 10'000;
+
+struct Deletes {
+  struct Object {
+    std::string key;
+    std::string etag = {};         // a condition, if not empty
+    std::string unsupported = {};  // the name of an element that asks for more
+  };
+  std::vector<Object> objects;
+  bool isQuiet = false;
+};
+Deletes parseDeletes(std::string_view document);
+
+struct ChosenPart {
+  uint32_t number = 0;
+  std::string etag = {};  // without quotes
+  std::map<Algorithm, std::string> checksums = {};
+};
+std::vector<ChosenPart> parseChosenParts(std::string_view document);  // at least one, ascending
+
+void checkBucketConfiguration(std::string_view document);  // empty, or only a region
+
+std::string element(std::string_view name, std::string_view text);
+std::string element(std::string_view name, uint64_t number);
+std::string enclosed(std::string_view name, std::string_view xml);
+std::string flagElement(std::string_view name, bool value);
+std::string timeElement(std::string_view name, Time time);
+std::string checksumElementName(Algorithm algorithm);
+Response documentResponse(std::string_view root, std::string_view xml);
+
+Refusal asS3Error(Refusal refusal);  // with S3's code and status
+Response errorResponse(const Refusal& refusal);
+
+}  // namespace dfs::gateway::s3
