@@ -69,7 +69,10 @@ void describeNode(const Attr& attr, InodeId origin, const std::string& target,
                   schema::MirrorNode::Builder to) {
   to.setKind(attr.kind);
   to.setRdev(attr.rdev);
-  if (!target.empty()) to.setTarget(dataOf(target));
+  // A mirror of the cluster's root must not give its readers the gateways' S3 keys (tools/gateway/README.md).
+  const std::string secretPrefix = "dfs-s3-secret=";
+  bool isSecret = attr.uid == 0 && target.starts_with(secretPrefix);
+  if (!target.empty()) to.setTarget(dataOf(isSecret ? secretPrefix : target));
   if (attr.kind != schema::Kind::DIRECTORY && attr.nlink > 1) to.setLinkKey(origin.value);
 }
 

@@ -31,7 +31,12 @@ Task<void> clearDirectories(S3Call& call, Spot spot, bool removes, size_t depth 
       co_await clearDirectories(call, child, removes, depth + 1);
     }
   }
-  if (!removes) co_return;
+  if (!removes) {
+    bool isKept = co_await hasSettings(call.tree.vfs(), **spot.inode);
+    if (!isKept || depth == 0) co_return;
+    refuse(409, "BucketNotEmpty",
+           "a directory in the bucket has a quota or other settings; remove it on a mount");
+  }
   auto err = co_await call.tree.remove(spot);
   if (err == Errno::NOT_EMPTY) refuseFilledBucket();
   if (err != Errno::NO_ENT) must(err);

@@ -44,13 +44,6 @@ Task<void> dropMetadata(S3Call& call, InodeId ino) {
   if (err != Errno::NO_DATA) must(err);
 }
 
-Task<bool> hasSettings(Vfs& vfs, Attr directory) {
-  auto own = co_await must(vfs.snapshots().settingsOf(directory.ino, directory.btime, vfs.root()));
-  auto rule = co_await must(vfs.past().keeping(directory.ino));
-  co_return !own.limit.isZero() || !own.eachLimit.isZero() || !own.schedules.empty() ||
-      own.policy || !rule.inherited;
-}
-
 Task<bool> pruneOne(S3Call& call, Names names) {
   constexpr uint32_t kFewEntries = 4;
   auto& vfs = call.tree.vfs();
@@ -96,6 +89,13 @@ Task<FolderKind> folderKind(Vfs& vfs, Attr directory) {
   auto mark = co_await markOf(vfs, directory);
   if (mark.empty()) co_return FolderKind::PLAIN;
   co_return mark == kObjectMark ? FolderKind::OBJECT : FolderKind::IMPLIED;
+}
+
+Task<bool> hasSettings(Vfs& vfs, Attr directory) {
+  auto own = co_await must(vfs.snapshots().settingsOf(directory.ino, directory.btime, vfs.root()));
+  auto rule = co_await must(vfs.past().keeping(directory.ino));
+  co_return !own.limit.isZero() || !own.eachLimit.isZero() || !own.schedules.empty() ||
+      own.policy || !rule.inherited;
 }
 
 Task<Names> firstMissing(S3Call& call, Names names) {

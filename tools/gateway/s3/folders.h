@@ -16,6 +16,8 @@ namespace dfs::gateway::s3 {
 enum class FolderKind { PLAIN, IMPLIED, OBJECT };
 Task<FolderKind> folderKind(Vfs& vfs, Attr directory);
 
+Task<bool> hasSettings(Vfs& vfs, Attr directory);  // its own quota, policy, schedule or retention
+
 Task<Names> firstMissing(S3Call& call, Names names);
 // The shortest start of that path that does not exist, or all of it. KeyConflict: a file is in the way.
 Task<void> makeParents(S3Call& call, Names names);

@@ -2,8 +2,8 @@
 // One page of a bucket's keys and common prefixes, in the order of their bytes.
 //
 // Thread: the loop's. Owner: the operation; it and the call outlive its promise. Errors: refusals.
-// It lists files, links to files in the bucket, and folder objects. It enters no link, and no
-// directory that the user may not list.
+// It lists files, links to files in the bucket, and folder objects. Below the prefix it enters
+// no link, and no directory that the user may not list.
 
 #include "tools/gateway/s3/s3_call.h"
 

@@ -17,6 +17,8 @@ namespace dfs::gateway {
 namespace {
 
 constexpr size_t kTokenBytes = 20;
+constexpr const char* kS3SecretField =
+    "dfs-s3-secret";  // mirrors recognize it, and leave its value out
 constexpr size_t kAccessKeyDigits = 24, kTokenHashDigits = 64;
 
 std::optional<Token> tokenIn(Record record) {
@@ -40,7 +42,7 @@ Task<std::string> storeToken(State& state, Token token, uint32_t byUid,
     record.values["s3"] = "yes";
   }
   // Apart from the token's record, which the audit log prints.
-  Record key{record.name, {{"secret", secret}}};
+  Record key{record.name, {{kS3SecretField, secret}}};
   record.values["created"] = std::to_string(token.created);
   record.values["expires"] = std::to_string(token.expires);
   if (!token.database.empty()) record.values["database"] = token.database;
@@ -195,7 +197,7 @@ Task<std::optional<Token>> findToken(State& state, std::string hash) {
 
 Task<std::string> s3SecretOf(State& state, std::string hash) {
   auto values = co_await state.read(Shelf::KEYS, kj::mv(hash));
-  co_return values ? (*values)["secret"] : "";
+  co_return values ? (*values)[kS3SecretField] : "";
 }
 
 Task<std::vector<Token>> listTokens(State& state) {
