@@ -4,6 +4,7 @@
 # `find` is no watcher: a plain mount lists the tree before it is removed, as a recursive watcher has to.
 #
 # FILES=N (100000). ROUNDS=N (1). SAMPLES=N for the latency (200). DFS_BUILD and DFS_PROFILE are as for tests/cluster.
+# SHAPES and WATCHERS choose among the rows.
 # Needs root, inotify-tools, and a machine on which nothing else runs.
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
@@ -39,8 +40,8 @@ timed() { # COMMAND...: prints its milliseconds, and those that the watcher need
 echo "$files files; seconds, and ratios to the run without a watcher"
 printf '%-6s%-13s%8s%7s%7s%8s%7s%7s%10s%10s\n' shape watcher untar ratio lag rm-rf ratio lag events 'peak MiB'
 for round in $(seq "${ROUNDS:-1}"); do
-  for shape in tree flat; do
-    for watcher in none dfs-watch find inotifywait; do
+  for shape in ${SHAPES:-tree flat}; do
+    for watcher in none ${WATCHERS:-dfs-watch find inotifywait}; do
       place=$round-$shape-$watcher peak=0
       mkdir "$M1/$place"
       "$DFS" sync "$M1" > /dev/null

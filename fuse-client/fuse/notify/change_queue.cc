@@ -3,7 +3,7 @@
 namespace dfs {
 namespace {
 
-constexpr auto kStormMax = 30 * kj::SECONDS;
+constexpr auto kStormMax = 60 * kj::SECONDS;
 
 size_t queuedBytes(const ChangeQueue::Entry& entry) {
   return sizeof entry + entry.change.place.name.size() + entry.change.from.name.size();

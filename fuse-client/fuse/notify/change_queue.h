@@ -21,11 +21,12 @@ class ChangeQueue {
   bool isFull() const { return bytes_ >= kBytesMax; }
   const Entry& front() const { return entries_.front(); }
   void push(Entry entry, kj::TimePoint now);
+  void countUnwatched(kj::TimePoint now) { arrivals_.add(now); }  // it prolongs a storm
   void pop();
   void dropAfter(ChangePosition position);  // they will be read again
 
   bool isStorm(kj::TimePoint now);
-  // False once the storm has lasted 30 s or filled the queue, until it ends.
+  // False once the storm has lasted a minute or filled the queue, until it ends.
 
   static constexpr size_t kBytesMax = 96U << 20;
 

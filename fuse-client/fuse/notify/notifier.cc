@@ -103,7 +103,9 @@ Task<Errno> Notifier::readOnce() {
   if (ownSessions_.size() > kOwnSessionsMax) ownSessions_.erase(ownSessions_.begin());
   ChangeQuery query{
       .cursor = cursor_, .waitMs = cursor_.isSet() ? kFeedWaitMs : 0, .ownSessions = ownSessions_};
-  watches_.subscribe(query);
+  // A storm may go on in new directories, which get their watches only after its echoes.
+  bool isStorm = queue_.isStorm(now());
+  watches_.subscribe(query, isStorm);
   auto asked = cursor_;
   auto version = subscriptions_;
   auto outdated = resubscribe_.next().then([]() { return Outcome<ChangePage>(Errno::INTR); });
@@ -115,7 +117,11 @@ Task<Errno> Notifier::readOnce() {
     // A little less, for clocks that run at different rates.
     auto ageUs = change.ageUs < kTrustedAgeUs ? change.ageUs - change.ageUs / 100 : 0;
     ChangeStamp stamp{change.next, at - static_cast<int64_t>(ageUs) * kj::MICROSECONDS};
-    if (watches_.concerns(change, stamp)) queue_.push({kj::mv(change), stamp}, at);
+    if (watches_.concerns(change, stamp)) {
+      queue_.push({kj::mv(change), stamp}, at);
+    } else if (isStorm) {
+      queue_.countUnwatched(at);
+    }
   }
   auto since = page->isAtEnd ? std::exchange(readUpTo_, feed.now()) : readUpTo_;
   cursor_ = page->next;

@@ -95,19 +95,21 @@ void WatchTable::findAncestors() {
   }
   wide.files = exact.files;
   wide.ancestors = exact.ancestors;
-  subscription_ = kj::mv(sizeOf(exact) <= kExactSubscriptionMax ? exact : wide);
+  exact_ = kj::mv(exact);
+  wide_ = kj::mv(wide);
 }
 
-void WatchTable::subscribe(ChangeQuery& query) const {
-  if (sizeOf(subscription_) + trees_.size() > kSubscribedMax) {
+void WatchTable::subscribe(ChangeQuery& query, bool wholeTrees) const {
+  const auto& wanted = wholeTrees || sizeOf(exact_) > kExactSubscriptionMax ? wide_ : exact_;
+  if (sizeOf(wanted) + trees_.size() > kSubscribedMax) {
     query.trees = {root_};
     return;
   }
-  query.trees = subscription_.trees;
+  query.trees = wanted.trees;
   query.trees.insert(query.trees.end(), trees_.begin(), trees_.end());
-  query.directories = subscription_.directories;
-  query.files = subscription_.files;
-  query.ancestors = subscription_.ancestors;
+  query.directories = wanted.directories;
+  query.files = wanted.files;
+  query.ancestors = wanted.ancestors;
 }
 
 // --- using them ---

@@ -50,7 +50,7 @@ class WatchTable {
   bool concerns(const Change& change, const ChangeStamp& stamp) const;
   void served(const Change& change, const ChangeStamp& stamp);
   void startAgain();  // positions do, in another history
-  void subscribe(ChangeQuery& query) const;
+  void subscribe(ChangeQuery& query, bool wholeTrees) const;
   std::vector<uint64_t> watchedNodes() const;
 
  private:
@@ -83,7 +83,7 @@ class WatchTable {
   ChangePosition treesServedUpTo_;
   std::unordered_map<uint64_t, Told> told_;  // by node, lately
   bool isToldComplete_ = true;
-  ChangeQuery subscription_;
+  ChangeQuery exact_, wide_;
 };
 
 }  // namespace dfs
