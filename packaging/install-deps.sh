@@ -35,6 +35,7 @@ case ${1:-} in
     command -v promtool > /dev/null || packages+=(promtool)
     packages+=(chromium chromium-driver python3-selenium unzip libnss-sss)
     packages+=(inotify-tools entr python3-watchdog nodejs)
+    packages+=(awscli python3-boto3 s3cmd)
     [ "$1" = --tests ] || packages+=(qemu-system-x86 kmod systemd samba samba-vfs-modules smbclient faketime)
     ;;
   *)
