@@ -1,5 +1,6 @@
 // Buckets: the subdirectories of a key's directory.
 
+#include "fuse-client/paths/new_file.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/s3/documents.h"
 #include "tools/gateway/s3/folders.h"
@@ -17,7 +18,7 @@ constexpr size_t kEmptyTreeDepthMax = 512;
 }
 
 Task<void> clearDirectories(S3Call& call, Spot spot, bool removes, size_t depth = 0) {
-  // Directories are no objects, so a bucket with nothing else is empty.
+  // Directories and unfinished uploads are no objects, so a bucket with nothing else is empty.
   if (!spot.inode || !spot.inode->isDirectory() || depth > kEmptyTreeDepthMax) refuseFilledBucket();
   auto kind = co_await folderKind(call.tree.vfs(), **spot.inode);
   if (depth > 0 && kind == FolderKind::OBJECT) refuseFilledBucket();
@@ -28,7 +29,12 @@ Task<void> clearDirectories(S3Call& call, Spot spot, bool removes, size_t depth 
     if (entries.empty()) break;
     for (auto& entry : entries) {
       Spot child{*spot.inode, entry.name, entry.inode};
-      co_await clearDirectories(call, child, removes, depth + 1);
+      if (!entry.inode.isFile() || !isPartName(entry.name)) {
+        co_await clearDirectories(call, child, removes, depth + 1);
+      } else if (removes) {
+        auto err = co_await call.tree.remove(child);
+        if (err != Errno::NO_ENT) must(err);
+      }
     }
   }
   if (!removes) {
