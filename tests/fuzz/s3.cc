@@ -89,10 +89,8 @@ Seeds s3Seeds(kj::WaitScope& /*scope*/) {
           credential + ", SignedHeaders=host;x-amz-date, Signature=00",
       "r/bucket/key?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Date=20260131T120000Z&X-Amz-" +
           credential + "&X-Amz-Expires=600&X-Amz-SignedHeaders=host&X-Amz-Signature=00",
-      "c\x02"
-      "4\r\ndata\r\n0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n",
-      "c\x7f"
-      "4;chunk-signature=00\r\ndata\r\n0;chunk-signature=00\r\nx-amz-trailer-signature:0\r\n",
+      "c\0024\r\ndata\r\n0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n",
+      "c\1774;chunk-signature=00\r\ndata\r\n0;chunk-signature=00\r\nx-amz-trailer-signature:0\r\n",
       "d<Delete><Quiet>true</Quiet><Object><Key>a</Key><VersionId>1</VersionId></Object></Delete>",
       "p<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>\"a\"</ETag>"
       "<ChecksumCRC32>b</ChecksumCRC32></Part></CompleteMultipartUpload>",

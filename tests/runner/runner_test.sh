@@ -155,13 +155,13 @@ called 79-before 80-posix 81-after
 
 echo "changed"
 stub "$work/bin/python3" "[[ \$1 != */affected.py ]] || exec $python \"\$@\""
-mkdir -p one two tests/sim/{classes,cold,seeds} tests/cluster/lib build/dev/test-sources
+mkdir -p one two tests/sim/{classes,cold,seeds,trees} tests/cluster/lib build/dev/test-sources
 for name in one two; do
   touch $name/{code.cc,code_test.cc}
   echo "$PWD/$name/code_test.cc" > build/dev/test-sources/dfs_${name}_test
   stub build/dev/$name/dfs_${name}_test
 done
-for name in classes cold seeds; do
+for name in classes cold seeds trees; do
   touch tests/sim/$name/some_test.cc
   stub build/dev/tests/dfs_sim_${name}_test
 done

@@ -61,7 +61,7 @@ bool WatchTable::update(const WatchMasks& found, const ScanStart& previous, kj::
   return hasNew;
 }
 
-bool WatchTable::setTrees(std::vector<InodeId> trees) {
+bool WatchTable::setTrees(const std::vector<InodeId>& trees) {
   return std::exchange(trees_, trees) != trees;
 }
 

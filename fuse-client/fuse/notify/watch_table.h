@@ -38,7 +38,7 @@ class WatchTable {
   };
   bool update(const WatchMasks& found, const ScanStart& previous, kj::TimePoint began);
   // True: there are new ones, and the feed must be read again from previous.position.
-  bool setTrees(std::vector<InodeId> trees);
+  bool setTrees(const std::vector<InodeId>& trees);
   // Of `notify=DIR`: whatever the kernel knows of their changes counts as watched. True: likewise.
 
   // --- using them

@@ -213,7 +213,8 @@ void Exchange::interrupt() {
   interrupted_ = true;
   auto text = statusLine(response_->status) + "\r\nConnection: close\r\n";
   response_->add("Content-Length", std::to_string(response_->text.size()));
-  for (auto& [name, value] : response_->fields) text += name + ": " + value + "\r\n";
+  for (auto& [name, value] : response_->fields)
+    text.append(name).append(": ").append(value).append("\r\n");
   text += "\r\n" + response_->text;
   if (auto tls = MHD_get_connection_info(connection_, MHD_CONNECTION_INFO_GNUTLS_SESSION)) {
     gnutls_record_send(static_cast<gnutls_session_t>(tls->tls_session), text.data(), text.size());
