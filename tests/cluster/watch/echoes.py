@@ -342,7 +342,7 @@ class Bystanders(Watched):
 class Storms(Watched):
     options = 'notify,recover=999'
 
-    def check_storm(self, disturb):
+    def check_storm(self, disturb, weaker_max=0):
         points = mount_points()
         with concurrent.futures.ThreadPoolExecutor() as pool:
             storm = pool.submit(self.storm)
@@ -364,6 +364,10 @@ class Storms(Watched):
         told = {(event.kind.partition(',')[0], event.name) for event in self.inotify.events}
         due = {('CREATE', f'new{number}') for number in range(STORM)} | {('DELETE', f'new{number}') for number in range(1, STORM, 3)}
         due |= {('MOVED_TO', f'done{number}') for number in range(0, STORM, 3)}
+        weaker = {(kind, name) for kind, name in due - told if ({'CREATE': 'ATTRIB', 'MOVED_TO': 'MODIFY'}.get(kind), name) in told}
+        if 0 < len(weaker) <= weaker_max:
+            print('weaker events came for', weaker)
+            due -= weaker
         self.assertEqual(sorted(due - told)[:10], [], f'{len(due - told)} events are missing')
 
     def test_crashes_change_nothing(self):
@@ -372,7 +376,7 @@ class Storms(Watched):
             os.kill(pid, signal.SIGKILL)
             until(lambda: self.worker() != pid)
             os.statvfs(self.point)
-        self.check_storm(crash)
+        self.check_storm(crash, weaker_max=4)  # one for each crash: a killed thread has looked that name up
 
     def test_remounts_change_nothing(self):
         self.check_storm(lambda: run(DFS, 'remount', self.point))
