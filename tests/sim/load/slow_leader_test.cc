@@ -62,19 +62,21 @@ struct SlowLeader : History {
 
 struct FairRace : SlowLeader {
   // Mount 0 is the user's, mount 1 has made the files, and the ten others cause the load.
-  static constexpr uint32_t kMounts = 12, kRounds = 12;
+  static constexpr uint32_t kMounts = 12;
   struct Times {
     double saveMs = 0, listMs = 0;  // means
   };
 
-  explicit FairRace(uint32_t treeDirectories) : SlowLeader(kMounts) {
+  // Beside writers it takes more rounds, or a single stall would decide a mean.
+  explicit FairRace(uint32_t treeDirectories)
+      : SlowLeader(kMounts), rounds(treeDirectories == 0 ? 48 : 12) {
     finish(prepare(treeDirectories));
     pass(70'000);  // until the leases are returned
     limitSpeed();
   }
   Task<void> prepare(uint32_t treeDirectories) {
     home = co_await makeDirectory(1, kRootInode, "home", 0);
-    for (uint32_t n = 0; n < 2 * kRounds; ++n) {
+    for (uint32_t n = 0; n < 2 * rounds; ++n) {
       auto project = co_await makeDirectory(1, home, std::to_string(n), 0);
       co_await makeDirectory(1, project, "text", 20);
       projects.push_back(project);
@@ -110,12 +112,12 @@ struct FairRace : SlowLeader {
     auto elapsedMs = [this](uint64_t sinceNs) {
       return static_cast<double>(world.time.nowNs() - sinceNs) / 1e6;
     };
-    for (uint32_t round = 0; round < kRounds; ++round, projects.pop_back()) {
+    for (uint32_t round = 0; round < rounds; ++round, projects.pop_back()) {
       co_await world.time.timer.afterDelay(world.random.between(20, 40) * kj::MILLISECONDS);
       auto beganNs = world.time.nowNs();
       auto directory = co_await vfs(0).lookup(projects.back(), "text");
       co_await walk(0, directory->ino);
-      times.listMs += elapsedMs(beganNs) / kRounds;
+      times.listMs += elapsedMs(beganNs) / rounds;
 
       co_await world.time.timer.afterDelay(world.random.between(20, 40) * kj::MILLISECONDS);
       beganNs = world.time.nowNs();
@@ -123,7 +125,7 @@ struct FairRace : SlowLeader {
       auto renamed =
           co_await vfs(0).rename(directory->ino, "new", directory->ino, "0", 0, Caller());
       EXPECT_EQ(renamed, Errno::OK);
-      times.saveMs += elapsedMs(beganNs) / kRounds;
+      times.saveMs += elapsedMs(beganNs) / rounds;
     }
     co_return times;
   }
@@ -148,6 +150,7 @@ struct FairRace : SlowLeader {
     for (uint32_t i = 3; i < kMounts; ++i) EXPECT_NEAR(handled[i], handled[2], handled[2] / 2.0);
   }
 
+  const uint32_t rounds;
   InodeId home, tree;
   std::vector<InodeId> projects;
 };

@@ -326,12 +326,16 @@ TEST(LateStores, AMemberThatLostPowerSecondsBeforeTheOthersIsComparedToo) {
       c.powerCutStore(c.sound);
       c.pass(4'000);
     });
-    c.startAllBut(c.sound);
+    c.startAllBut(isLate ? c.sound : c.faulty);
+    c.pass(isLate ? 20'000 : 3'000);
     if (isLate) {
-      c.pass(20'000);
       EXPECT_EQ(c.contents("ledger"), "old!");  // it did not serve last, so nobody waits for it
+      c.returnOfSound();
+    } else {
+      c.startStore(c.faulty);
+      ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+      EXPECT_FALSE(c.says("STORE_UNCOMPARED"));
     }
-    c.returnOfSound();
     EXPECT_EQ(c.setAside(), isLate ? Texts{"new!"} : Texts());
     EXPECT_EQ(c.contents("ledger"), isLate ? "old!" : "new!");
   }
