@@ -83,6 +83,9 @@ void runS3(std::string_view input, kj::WaitScope& /*scope*/) {
 
 Seeds s3Seeds(kj::WaitScope& /*scope*/) {
   std::string credential = "Credential=key/20260131/us-east-1/s3/aws4_request";
+  std::string parts =
+      "p<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>\"a\"</ETag>"
+      "<ChecksumCRC32>b</ChecksumCRC32></Part></CompleteMultipartUpload>";
   return {
       "r/bucket/a%20b//../c/?list-type=2&prefix=a+b\nhost:h\nx-amz-date:20260131T120000Z\n"
       "x-amz-content-sha256:UNSIGNED-PAYLOAD\nauthorization:AWS4-HMAC-SHA256 " +
@@ -92,8 +95,7 @@ Seeds s3Seeds(kj::WaitScope& /*scope*/) {
       "c\0024\r\ndata\r\n0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n",
       "c\1774;chunk-signature=00\r\ndata\r\n0;chunk-signature=00\r\nx-amz-trailer-signature:0\r\n",
       "d<Delete><Quiet>true</Quiet><Object><Key>a</Key><VersionId>1</VersionId></Object></Delete>",
-      "p<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>\"a\"</ETag>"
-      "<ChecksumCRC32>b</ChecksumCRC32></Part></CompleteMultipartUpload>",
+      parts,
       "b<CreateBucketConfiguration><LocationConstraint/></CreateBucketConfiguration>"};
 }
 
