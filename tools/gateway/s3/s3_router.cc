@@ -126,7 +126,7 @@ const Operation& operationOf(const std::string& method, const Address& address,
   if (found == std::end(kOperations)) refuseUnsupported("this " + method + " request");
   for (const auto& [name, value] : address.query) {
     if (name != found->selector && !isAmong(name, found->parameters))
-      refuseUnsupported(method + " ?" + name);
+      refuseUnsupported(std::string(method).append(" ?").append(name));
     if (name == "versionId" && value != "null") refuseUnsupported("versioning");
   }
   for (const auto& [name, value] : fields) checkHeader(name, value);
