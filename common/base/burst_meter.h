@@ -1,5 +1,5 @@
 #pragma once
-// Tells whether something happens at least 500 times a second, judged by the current half second and the one before.
+// Tells whether something happens at a high rate, judged by the current period and the one before: by default 500 times a second.
 //
 // Thread: any; a value.
 
@@ -13,25 +13,28 @@ class BurstMeter {
  public:
   static constexpr auto kPeriod = 500 * kj::MILLISECONDS;
 
+  explicit BurstMeter(size_t highPerPeriod = 250, kj::Duration period = kPeriod)
+      : highPerPeriod_(highPerPeriod), period_(period) {}
+
   void add(kj::TimePoint now) {
     advance(now);
     ++current_;
   }
   bool isHigh(kj::TimePoint now) {
     advance(now);
-    return std::max(current_, previous_) >= kHighPerPeriod;
+    return std::max(current_, previous_) >= highPerPeriod_;
   }
 
  private:
-  static constexpr size_t kHighPerPeriod = 250;
-
   void advance(kj::TimePoint now) {
-    if (now < began_ + kPeriod) return;
-    previous_ = now < began_ + 2 * kPeriod ? current_ : 0;
+    if (now < began_ + period_) return;
+    previous_ = now < began_ + 2 * period_ ? current_ : 0;
     current_ = 0;
     began_ = now;
   }
 
+  size_t highPerPeriod_;
+  kj::Duration period_;
   kj::TimePoint began_ = kj::origin<kj::TimePoint>();
   size_t current_ = 0, previous_ = 0;
 };

@@ -182,6 +182,15 @@ void DirectoryLeases::setattrQueued(InodeId ino) {
   auto* one = find(ino);
   if (one == nullptr || !one->in || (!changedFiles_.empty() && changedFiles_.back() == ino)) return;
   if (auto* directory = find(one->in)) directory->usedMs = session_.clock().bootMs();
+  doneWith(ino);
+}
+
+void DirectoryLeases::unlinkQueued(InodeId ino) {
+  // removed() comes only when all other mounts have let go of it.
+  if (find(ino) != nullptr) doneWith(ino);
+}
+
+void DirectoryLeases::doneWith(InodeId ino) {
   if (changedFiles_.size() >= kChangedFilesMax) {
     // A second pass over a small tree still finds its leases.
     if (all_.size() < kOwnedMax / 4) changedFiles_.clear();

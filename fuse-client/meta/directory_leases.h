@@ -66,7 +66,8 @@ class DirectoryLeases {
   void removed(InodeId ino);
   // And the name server was told that nobody uses it here.
   void setattrQueued(InodeId ino);
-  // Such files are returned by the thousand, which leaves room for the rest of a large tree.
+  void unlinkQueued(InodeId ino);
+  // The leases of both are returned by the thousand, which leaves room for the rest of a large tree.
   void sessionEnded();
   void addClaims(Claims& claims) const;
 
@@ -134,6 +135,7 @@ class DirectoryLeases {
   kj::Maybe<bool> holds(InodeId ino);  // null: it is none of these
   void put(InodeId ino, uint64_t sequence, InodeId in);
   One* find(InodeId ino);
+  void doneWith(InodeId ino);
   void leave(InodeId ino, std::vector<Lease>& leaving);
   Task<void> giveBack(std::vector<Lease> leaving);
   Task<void> fetchAcl(InodeId directory);

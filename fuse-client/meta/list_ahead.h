@@ -5,7 +5,7 @@
 // Thread: the loop's. Owner: Client. Amounts are items: entries, and one for each directory.
 // Invariants:
 //   1. What is fetched and not used is at most half of what programs have listed and the cache did not have before.
-//   2. One RPC is in flight at a time. It waits for no other mount and no queued command, so a program may wait for it.
+//   2. One RPC is in flight at a time. It waits for no recall and no queued command, so a program may wait for it.
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"

@@ -90,6 +90,7 @@ kj::Maybe<Applied> WriteBehind::answer(kj::Own<capnp::MallocMessageBuilder>& mes
     oplog_.append(kj::mv(logged), answer.asReader(), prediction.source.get());
     InodeId subject(answer.getAttr().getIno());
     if (what.isSetattr()) leases_.setattrQueued(subject);
+    if (what.isUnlink()) leases_.unlinkQueued(subject);
     if (what.isLink())
       leases_.linkQueued(subject, fromWire(answer.asReader().getAttr().getCtime()));
   }

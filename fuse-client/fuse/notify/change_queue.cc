@@ -12,8 +12,9 @@ size_t queuedBytes(const ChangeQueue::Entry& entry) {
 }  // namespace
 
 void ChangeQueue::push(Entry entry, kj::TimePoint now) {
-  if (!arrivals_.isHigh(now)) stormBegan_.reset();
+  if (!isRateHigh(now)) stormBegan_.reset();
   arrivals_.add(now);
+  if (entry.change.kind == Change::Kind::REMOVED) removals_.add(now);
   bytes_ += queuedBytes(entry);
   entries_.push_back(kj::mv(entry));
 }
@@ -31,7 +32,7 @@ void ChangeQueue::dropAfter(ChangePosition position) {
 }
 
 bool ChangeQueue::isStorm(kj::TimePoint now) {
-  if (!arrivals_.isHigh(now)) return false;
+  if (!isRateHigh(now)) return false;
   if (!stormBegan_) stormBegan_ = now;
   return now < *stormBegan_ + kStormMax && !isFull();
 }

@@ -31,9 +31,13 @@ class ChangeQueue {
   static constexpr size_t kBytesMax = 96U << 20;
 
  private:
+  bool isRateHigh(kj::TimePoint now) { return arrivals_.isHigh(now) || removals_.isHigh(now); }
+
   std::deque<Entry> entries_;
   size_t bytes_ = 0;
   BurstMeter arrivals_;
+  BurstMeter removals_{32,
+                       200 * kj::MILLISECONDS};  // echoes would keep `rm -r` below the other rate
   std::optional<kj::TimePoint> stormBegan_;
 };
 

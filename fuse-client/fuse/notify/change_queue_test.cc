@@ -6,10 +6,10 @@ namespace dfs {
 namespace {
 
 struct QueueAtRate {
-  void feed(int perSecond, int seconds) {
+  void feed(int perSecond, int seconds, Change::Kind kind = Change::Kind::CREATED) {
     for (int i = 0; i < perSecond * seconds; ++i) {
       now += 1 * kj::SECONDS / perSecond;
-      queue.push({{}, {ChangePosition{++index, 1}}}, now);
+      queue.push({{.kind = kind}, {ChangePosition{++index, 1}}}, now);
       isStorm = queue.isStorm(now);
     }
   }
@@ -32,6 +32,15 @@ TEST(ChangeQueue, AStormDelaysEchoesForALimitedTime) {
   q.feed(1000, 1);
   EXPECT_TRUE(q.isStorm);
   EXPECT_FALSE(q.queue.isStorm(q.now + 2 * kj::SECONDS));
+}
+
+TEST(ChangeQueue, RemovalsAreAStormAtALowerRate) {
+  QueueAtRate q;
+  q.feed(100, 2, Change::Kind::REMOVED);
+  EXPECT_FALSE(q.isStorm);
+  q.feed(200, 1, Change::Kind::REMOVED);
+  EXPECT_TRUE(q.isStorm);
+  EXPECT_FALSE(q.queue.isStorm(q.now + 400 * kj::MILLISECONDS));
 }
 
 TEST(ChangeQueue, AFullQueueIsEchoedAtFullSpeed) {

@@ -11,14 +11,18 @@ namespace {
 
 constexpr ptrdiff_t kFilesPerDirectoryWatchMin = 4;
 
+uint32_t pageSize(schema::Session::ReaddirParams::Reader params, uint32_t preferredMax) {
+  auto max = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
+  if (max == 0) max = kDirEntriesPerAnswerMax;
+  return params.getAttrs() && !params.getAttrsOnlyAtEnd() ? std::min(max, preferredMax) : max;
+}
+
 }  // namespace
 
 Errno ListingReplies::putPage(SessionId id, Rpc::ReaddirParams::Reader params,
                               Rpc::ReaddirResults::Builder to, uint32_t preferredMax) {
   InodeId ino(params.getIno());
-  auto max = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
-  if (max == 0) max = kDirEntriesPerAnswerMax;
-  if (params.getAttrs() && !params.getAttrsOnlyAtEnd()) max = std::min(max, preferredMax);
+  auto max = pageSize(params, preferredMax);
   auto directory = queries_.getattr(ino);
   auto entries = queries_.readdir(ino, params.getCookie(), max);
   if (!entries.ok() || !directory.ok()) return entries.err();
@@ -33,18 +37,30 @@ Errno ListingReplies::putPage(SessionId id, Rpc::ReaddirParams::Reader params,
 
 Errno ListingReplies::putTrees(SessionId id, Rpc::ListTreesParams::Reader params,
                                Rpc::ListTreesResults::Builder to, uint32_t preferredMax) {
+  if (params.getTrees().size() > std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax))
+    return Errno::INVAL;
+  Walks walks;
+  auto chosen = chooseTrees(id, params, preferredMax, walks);
+  to.setNext(chosen.next.value);
+  to.setNextEntries(chosen.nextEntries);
+  auto listings = to.initListings(chosen.directories.size());
+  for (unsigned i = 0; i < listings.size(); ++i)
+    putWhole(id, chosen.directories[i], chosen.own, walks, listings[i]);
+  return Errno::OK;
+}
+
+ListingReplies::Chosen ListingReplies::chooseTrees(SessionId id,
+                                                   Rpc::ListTreesParams::Reader params,
+                                                   uint32_t preferredMax, Walks& walks) {
   size_t room = std::min(params.getEntriesMax(), kDirEntriesPerAnswerMax);
   auto trees = params.getTrees();
-  if (trees.size() > room) return Errno::INVAL;
   std::vector<Unlisted> stack;
-  for (auto i = trees.size(); i-- > 0;)
+  for (auto i = std::min<size_t>(trees.size(), room); i-- > 0;)
     stack.push_back({InodeId(trees[i].getIno()), trees[i].getLevels(), false});
 
   auto confinement = grants_.confinementOf(id);
-  bool own = params.getOwn() && (!confinement || confinement->mayWriteBehind());
+  Chosen chosen{.own = params.getOwn() && (!confinement || confinement->mayWriteBehind())};
   std::set<InodeId> seen;
-  std::vector<Directory> chosen;
-  Walks walks;
   auto unusedRoom = room - std::min<size_t>(room, preferredMax);
   while (!stack.empty() && room > unusedRoom && afford(walks, stack.back().ino)) {
     auto next = stack.back();
@@ -52,19 +68,45 @@ Errno ListingReplies::putTrees(SessionId id, Rpc::ListTreesParams::Reader params
     if (!seen.insert(next.ino).second) continue;
     auto directory = readExpected(id, next.ino, kDirEntriesPerAnswerMax, confinement);
     if (directory.entries.size() >= room) {
-      to.setNext(next.ino.value);
-      to.setNextEntries(directory.entries.size());
+      chosen.next = next.ino;
+      chosen.nextEntries = directory.entries.size();
       break;
     }
     room -= directory.entries.size() + 1;
-    bool offers = next.mayBeOffered || (own && leases_.holder(next.ino) == id);
-    if (next.levels > 0) pushSubdirectories(id, directory, next.levels - 1, offers, stack);
-    chosen.push_back(kj::mv(directory));
+    directory.offers = next.mayBeOffered || (chosen.own && leases_.holder(next.ino) == id);
+    if (next.levels > 0) pushSubdirectories(id, directory, next.levels - 1, stack);
+    chosen.directories.push_back(kj::mv(directory));
   }
+  return chosen;
+}
 
-  auto listings = to.initListings(chosen.size());
-  for (unsigned i = 0; i < listings.size(); ++i) putWhole(id, chosen[i], own, walks, listings[i]);
-  return Errno::OK;
+std::vector<Touched> ListingReplies::toPreempt(SessionId id, Rpc::ReaddirParams::Reader params,
+                                               uint32_t preferredMax) {
+  InodeId ino(params.getIno());
+  std::vector<Touched> cached;
+  if (!params.getOwn() || !params.getAttrs() || leases_.holder(ino) != id) return cached;
+  auto entries = queries_.readdir(ino, params.getCookie(), pageSize(params, preferredMax));
+  if (entries.ok()) addCachedByOthers(id, *entries, cached);
+  return cached;
+}
+
+std::vector<Touched> ListingReplies::toPreempt(SessionId id, Rpc::ListTreesParams::Reader params,
+                                               uint32_t preferredMax) {
+  std::vector<Touched> cached;
+  Walks walks;
+  for (auto& directory : chooseTrees(id, params, preferredMax, walks).directories) {
+    if (directory.offers) addCachedByOthers(id, directory.entries, cached);
+  }
+  return cached;
+}
+
+void ListingReplies::addCachedByOthers(SessionId id, const std::vector<DirEntry>& entries,
+                                       std::vector<Touched>& to) {
+  for (const auto& entry : entries) {
+    if (leases_.contention().mayPreempt(entry.ino, id) &&
+        caches_.watches().watchedByOther(id, entry.ino))
+      to.push_back({entry.ino, "", false});
+  }
 }
 
 void ListingReplies::addParentIfSmall(SessionId id, Rpc::LookupParams::Reader params,
@@ -88,8 +130,8 @@ bool ListingReplies::afford(Walks& walks, InodeId directory) {
 ListingReplies::Directory ListingReplies::readExpected(SessionId id, InodeId ino,
                                                        uint32_t entriesMax,
                                                        std::optional<Confinement>& confinement) {
-  bool isBusy =
-      leases_.holder(ino) != id && (leases_.heldByOther(ino, id) || leases_.isContended(ino));
+  bool isBusy = leases_.holder(ino) != id &&
+                (leases_.heldByOther(ino, id) || leases_.contention().isContended(ino, id));
   if (isBusy || (confinement && confinement->list(ino) != Errno::OK)) return {ino};
   auto attr = queries_.getattr(ino);
   if (!attr.ok() || queries_.isClosedTo(ino, id)) return {ino};
@@ -108,7 +150,8 @@ ListingReplies::Directory ListingReplies::readExpected(SessionId id, InodeId ino
 }
 
 void ListingReplies::pushSubdirectories(SessionId id, const Directory& directory, uint32_t levels,
-                                        bool offers, std::vector<Unlisted>& stack) {
+                                        std::vector<Unlisted>& stack) {
+  bool offers = directory.offers;
   for (auto i = directory.entries.size(); i-- > 0;) {
     const auto& entry = directory.entries[i];
     if (entry.kind != schema::Kind::DIRECTORY) continue;

@@ -34,11 +34,24 @@ class ListingReplies {
   void addParentIfSmall(SessionId id, Rpc::LookupParams::Reader params,
                         Rpc::LookupResults::Builder to);
 
+  // What other sessions cache of such a reply, and would keep a session that removes a tree from getting its leases (D7).
+  std::vector<Touched> toPreempt(SessionId id, Rpc::ReaddirParams::Reader params,
+                                 uint32_t preferredMax);
+  std::vector<Touched> toPreempt(SessionId id, Rpc::ListTreesParams::Reader params,
+                                 uint32_t preferredMax);
+
  private:
   struct Directory {
     InodeId ino;
     InodeId parent = {};  // 0: it is passed over
     std::vector<DirEntry> entries = {};
+    bool offers = false;  // its entries' leases, if all goes well
+  };
+  struct Chosen {
+    bool own;  // the session wants leases, and may have them
+    std::vector<Directory> directories = {};
+    InodeId next = {};  // it did not fit
+    size_t nextEntries = 0;
   };
   struct Unlisted {
     InodeId ino;
@@ -54,8 +67,12 @@ class ListingReplies {
   bool afford(Walks& walks, InodeId directory);  // one more from there
   Directory readExpected(SessionId id, InodeId ino, uint32_t entriesMax,
                          std::optional<Confinement>& confinement);
-  void pushSubdirectories(SessionId id, const Directory& directory, uint32_t levels, bool offers,
+  void pushSubdirectories(SessionId id, const Directory& directory, uint32_t levels,
                           std::vector<Unlisted>& stack);
+  Chosen chooseTrees(SessionId id, Rpc::ListTreesParams::Reader params, uint32_t preferredMax,
+                     Walks& walks);
+  void addCachedByOthers(SessionId id, const std::vector<DirEntry>& entries,
+                         std::vector<Touched>& to);
   void putWhole(SessionId id, const Directory& directory, bool own, Walks& walks,
                 Rpc::ReaddirResults::Builder to);
   void putEntries(SessionId id, InodeId directory, const std::vector<DirEntry>& entries, bool attrs,

@@ -119,6 +119,8 @@ Task<Errno> MetadataReads::readdir(CallOrigin caller, Rpc::ReaddirParams::Reader
                                    Rpc::ReaddirResults::Builder results, uint32_t preferredMax) {
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
+  if (leases_.contention().isRemovingTree(caller.session))
+    co_await preempt(caller.session, listings_.toPreempt(caller.session, params, preferredMax));
   auto hold = co_await leases_.use(ino, caller.session);
   co_await confirmQuery(replicator_, params);
   if (auto err = mayRead(caller, ino, Aspect::CONTENTS); err != Errno::OK) co_return err;
@@ -129,8 +131,17 @@ Task<Errno> MetadataReads::listTrees(CallOrigin caller, Rpc::ListTreesParams::Re
                                      Rpc::ListTreesResults::Builder results,
                                      uint32_t preferredMax) {
   co_await grace_.admit(caller);
+  if (leases_.contention().isRemovingTree(caller.session))
+    co_await preempt(caller.session, listings_.toPreempt(caller.session, params, preferredMax));
   co_await confirmQuery(replicator_, params);
   co_return listings_.putTrees(caller.session, params, results, preferredMax);
+}
+
+kj::Promise<void> MetadataReads::preempt(SessionId id, std::vector<Touched> cached) {
+  if (cached.empty()) return kj::READY_NOW;
+  auto invalidation = caches_.watches().begin(kj::mv(cached), id);
+  auto forgotten = invalidation->forgotten();
+  return forgotten.attach(kj::mv(invalidation));
 }
 
 Task<Errno> MetadataReads::readlink(CallOrigin caller, Rpc::ReadlinkParams::Reader params,

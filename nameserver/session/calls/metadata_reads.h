@@ -53,6 +53,7 @@ class MetadataReads {
   Task<kj::Own<LeaseTable::Hold>> replyWithLateReport(CallOrigin caller, InodeId ino,
                                                       Rpc::GetattrResults::Builder results);
   // Asks until it succeeds, beside a recall that may never end (G17). Yields null.
+  kj::Promise<void> preempt(SessionId id, std::vector<Touched> cached);  // D7
   Errno replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Reader params,
                    Rpc::LookupResults::Builder results);
 

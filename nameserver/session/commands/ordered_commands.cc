@@ -219,6 +219,7 @@ bool OrderedCommands::add(SessionId id, Rpc::Ordered::Reader one, Batch& batch) 
     inode.named = false;  // the sender knows the entries of its leased directories
     batch.touched.insert(inode.ino);
   }
+  if (what.isUnlink()) leases_.table().noteRemoval(id, false);
   if (what.isCreate()) batch.created.insert(InodeId(what.getCreate().getIno()));
   batch.invalidations.push_back(caches_.watches().begin(kj::mv(touched), id));
   batch.relinked.add(queries_, command);

@@ -273,7 +273,7 @@ void LeaseTable::acknowledged(InodeId ino, SessionId session, uint64_t sequence)
 void LeaseTable::released(InodeId ino, SessionId session, uint64_t sequence, bool isSuspended) {
   auto entry = heldExactly(ino, session, sequence);
   if (entry == nullptr) return;  // below the latest grant (G1)
-  if (entry->recall.sinceMs != 0) contention_.recalled(ino, now());
+  if (entry->recall.sinceMs != 0) contention_.recalled(ino, session, now());
   clearHolder(ino, *entry);
   if (isSuspended) entry->reservedFor = suspended_[ino] = session;
   pump(ino);

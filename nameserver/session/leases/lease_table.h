@@ -96,7 +96,10 @@ class LeaseTable {
   // Or about to be.
   bool isWantedForGrant(InodeId ino);  // a request waits to be given it
   void noteWatchedChange(InodeId ino, SessionId session) { contention_.changed(ino, session); }
-  bool isContended(InodeId ino) const { return contention_.contains(ino); }
+  void noteRemoval(SessionId session, bool wasHindered) {
+    contention_.removed(session, wasHindered, now());
+  }
+  const Contention& contention() const { return contention_; }
   SessionId holder(InodeId ino);
   bool isOnlyOffered(InodeId ino);  // held by offer(), with no grant() since
   uint64_t sequence(InodeId ino);   // of the grant that stands; 0: none

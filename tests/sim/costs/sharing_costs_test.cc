@@ -73,6 +73,62 @@ TEST(SharingCosts, M1ADirectoryThatWasGivenUpIsNotStale) {
   c.ofEach([&c](auto& n) { EXPECT_FALSE(c.b->exists("d/f" + n)) << n; });
 }
 
+struct CachedTree : TwoShells {
+  // Mount a has made it, and b has listed it.
+  static constexpr uint64_t kAllFiles = 2'000;
+
+  CachedTree(uint64_t directories, uint64_t idleMs) {
+    a->mkdir("d/top");
+    for (uint64_t n = 0; n < directories; ++n) a->mkdir("d/top/" + std::to_string(n));
+    for (uint64_t n = 0; n < kAllFiles; ++n)
+      a->mknod("d/top/" + std::to_string(n % directories) + "/f" + std::to_string(n));
+    pass(idleMs);
+    b->walk("d/top", [this](auto& path) { b->stat(path); });
+  }
+};
+
+TEST(SharingCosts, D7ATreeThatOthersCacheIsRemovedInBatches) {
+  for (auto [directories, idleMs] : {std::pair(50, 0), std::pair(50, 40'000), std::pair(1, 0)}) {
+    CachedTree c(directories, idleMs);
+    auto cost =
+        c.ofEach([&c](auto&) { c.a->walk("d/top", [&c](auto& path) { c.a->remove(path); }); }, 1);
+    EXPECT_LE(cost.rpcs, CachedTree::kAllFiles / 20) << directories << " after " << idleMs;
+    EXPECT_EQ(c.b->listLong("d/top"), 0U);
+  }
+}
+
+TEST(SharingCosts, D7OthersSeeEachRemovalAndWhatIsLeft) {
+  for (uint64_t lookEvery : {1, 17, 40, 333}) {
+    CachedTree c(50, 0);
+    uint64_t visited = 0;
+    std::vector<std::string> spared;
+    c.a->walk("d/top", [&](const std::string& path) {
+      if (path.find("/f") == std::string::npos) return;
+      if (++visited % 7 == 0) {
+        c.a->chmod(path, 0600);
+        spared.push_back(path);
+      } else {
+        c.a->remove(path);
+      }
+      if (visited % lookEvery == 0) EXPECT_EQ(c.b->exists(path), visited % 7 == 0) << path;
+    });
+    for (auto& path : spared) EXPECT_EQ(c.b->stat(path).mode & 0777, 0600U) << path;
+    EXPECT_EQ(c.b->walk("d/top", [](auto&) {}), spared.size() + 50);
+  }
+}
+
+TEST(SharingCosts, D7AConsumerLeavesASpoolToItsProducer) {
+  TwoShells c;
+  c.ofEach([&c](auto& n) { c.b->mknod("d/old" + n); }, 1'000);
+  auto cost = c.ofEach(
+      [&c](auto& n) {
+        c.a->remove("d/old" + n);
+        c.b->mknod("d/new" + n);
+      },
+      1'000);
+  EXPECT_LE(cost.rpcs, 6'600U);  // as without D7
+}
+
 TEST(SharingCosts, TwoMountsCreateInOneDirectory) {
   TwoShells c;
   auto cost = c.ofEach([&c](auto& n) {
