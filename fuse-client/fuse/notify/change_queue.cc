@@ -3,7 +3,7 @@
 namespace dfs {
 namespace {
 
-constexpr auto kStormMax = 60 * kj::SECONDS;
+constexpr auto kStormMax = 120 * kj::SECONDS;  // enough to unpack 100,000 files on a slow disk
 
 size_t queuedBytes(const ChangeQueue::Entry& entry) {
   return sizeof entry + entry.change.place.name.size() + entry.change.from.name.size();

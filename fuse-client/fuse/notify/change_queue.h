@@ -26,7 +26,7 @@ class ChangeQueue {
   void dropAfter(ChangePosition position);  // they will be read again
 
   bool isStorm(kj::TimePoint now);
-  // False once the storm has lasted a minute or filled the queue, until it ends.
+  // False once the storm has lasted two minutes or filled the queue, until it ends.
 
   static constexpr size_t kBytesMax = 96U << 20;
 

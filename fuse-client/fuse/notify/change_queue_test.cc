@@ -24,7 +24,7 @@ TEST(ChangeQueue, AStormDelaysEchoesForALimitedTime) {
   QueueAtRate q;
   q.feed(400, 5);
   EXPECT_FALSE(q.isStorm);
-  q.feed(1000, 55);
+  q.feed(1000, 115);
   EXPECT_TRUE(q.isStorm);
   q.feed(1000, 10);
   EXPECT_FALSE(q.isStorm);

@@ -75,14 +75,7 @@ kj::Own<Watches::Change> CommandPipeline::invalidate(SessionId id,
   auto touched = touchedNow(queries_, params.getCommand());
   if (params.getCommand().getDo().isAccessed())
     return caches_.watches().beginAccesses(kj::mv(touched), id);
-  if (auto what = params.getCommand().getDo(); what.isUnlink() && params.getOwn()) {
-    InodeId parent(what.getUnlink().getParent());
-    for (auto& one : touched) {
-      // Others give up the whole directory, so that its lease can be offered (D7).
-      if (one.ino == parent && leases_.table().contention().mayPreempt(parent, id))
-        one.name.clear();
-    }
-  }
+  if (params.getCommand().getDo().isUnlink()) caches_.widenRemoval(id, params.getOwn(), touched);
   std::vector<InodeId> forgot;
   for (auto ino : params.getForgot()) forgot.emplace_back(ino);
   return caches_.watches().begin(kj::mv(touched), id, forgot);

@@ -61,7 +61,15 @@ void CommandReplies::build(SessionId id, Rpc::ApplyParams::Reader params, Pendin
   bool uncontended = !applied.invalidation->waits();
   applied.invalidation = nullptr;
   applied.holds.erase(subject.parent);
-  if (params.getOwn() && parent.ok()) offerParent(id, what, *parent, uncontended, results);
+  auto& table = leases_.table();
+  bool preempts = what.isUnlink() && table.contention().mayPreempt(subject.parent, id);
+  if (what.isUnlink())
+    table.noteRemoval(id, !uncontended || table.contention().isContended(subject.parent, id));
+  if (params.getOwn() && !uncontended && !preempts) {
+    table.noteWatchedChange(subject.parent, id);
+  } else if (params.getOwn() && parent.ok()) {
+    results.setParentGrant(grants_.offer(id, *parent, results.getParent()));
+  }
   if (params.getOwn() && params.getWantsParent() && what.isLink() && hasAttr)
     offerSource(id, subject.ino, results);
   bool hasName = parent.ok() && isEntryUnchanged(queries_, command, subject.ino);
@@ -86,20 +94,6 @@ bool CommandReplies::addRenamed(SessionId id, schema::Rename::Reader rename,
   if (!renamed.ok() || !caches_.allowAttributes(id, *renamed)) return false;
   grants_.describe(*renamed, results.initRenamed());
   return true;
-}
-
-void CommandReplies::offerParent(SessionId id, schema::Command::Do::Reader what,
-                                 const InodeAttr& parent, bool uncontended,
-                                 Rpc::ApplyResults::Builder results) {
-  auto& table = leases_.table();
-  bool preempts = what.isUnlink() && table.contention().mayPreempt(parent.ino, id);
-  if (what.isUnlink())
-    table.noteRemoval(id, !uncontended || table.contention().isContended(parent.ino, id));
-  if (uncontended || preempts) {
-    results.setParentGrant(grants_.offer(id, parent, results.getParent()));
-  } else {
-    table.noteWatchedChange(parent.ino, id);
-  }
 }
 
 void CommandReplies::offerSource(SessionId id, InodeId file, Rpc::ApplyResults::Builder results) {

@@ -27,8 +27,6 @@ class CommandReplies {
                    Rpc::ApplyResults::Builder results);
   bool addRenamed(SessionId id, schema::Rename::Reader rename, Rpc::ApplyResults::Builder results);
   // False: its names may not be cached.
-  void offerParent(SessionId id, schema::Command::Do::Reader what, const InodeAttr& parent,
-                   bool uncontended, Rpc::ApplyResults::Builder results);
   void offerSource(SessionId id, InodeId file, Rpc::ApplyResults::Builder results);  // of a link
   bool addInode(SessionId id, const InodeAttr& attr, bool created,
                 Rpc::ApplyResults::Builder results);

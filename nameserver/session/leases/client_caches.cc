@@ -3,6 +3,8 @@
 namespace dfs {
 namespace {
 
+constexpr uint64_t kNeighboursInvalidated = 256;
+
 InodeId directoryOfFile(Queries& queries, InodeId ino) {
   auto store = queries.store();
   KJ_IF_MAYBE(inode, store.inode(ino)) {
@@ -15,6 +17,7 @@ InodeId directoryOfFile(Queries& queries, InodeId ino) {
 
 ClientCaches::ClientCaches(Env& env, Queries& queries, SessionTable& sessions, LeaseTable& leases)
     : env_(env),
+      queries_(queries),
       sessions_(sessions),
       leases_(leases),
       watches_(
@@ -41,6 +44,20 @@ bool ClientCaches::allowAttributes(SessionId id, const InodeAttr& attr, InodeId 
 void ClientCaches::allowNames(SessionId id, InodeId directory, schema::Keep::Builder keep) {
   keep.setCount(watches_.count(id));
   keep.setName(directory && watches_.mayKeep(id, directory));
+}
+
+void ClientCaches::widenRemoval(SessionId id, bool wantsLease, std::vector<Touched>& touched) {
+  const auto& contention = leases_.contention();
+  InodeId directory = touched.front().ino, removed = touched.back().ino;
+  if (!contention.mayPreempt(directory, id)) return;
+  if (wantsLease) touched.front().name.clear();  // so others give up the whole directory
+  if (removed == directory || !watches_.watchedByOther(id, removed)) return;
+  // GNU rm and find empty a large directory in the order of inode numbers, which no listing has.
+  for (uint64_t n = 1; n <= kNeighboursInvalidated; ++n) {
+    InodeId next(removed.value + n);
+    if (directoryOfFile(queries_, next) == directory && contention.mayPreempt(next, id))
+      touched.push_back({next, "", false});
+  }
 }
 
 kj::Promise<Watches::Dropped> ClientCaches::invalidate(SessionId id, uint64_t count,

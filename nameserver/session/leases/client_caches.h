@@ -22,6 +22,8 @@ class ClientCaches final : private SessionObserver {
   void allowNames(SessionId id, InodeId directory, schema::Keep::Builder keep);
   // directory 0: the reply has no names. Also sets the count that every Keep needs.
 
+  void widenRemoval(SessionId id, bool wantsLease, std::vector<Touched>& touched);
+  // For a session that removes a tree, adds what it will probably remove next (D7). REQUIRES: touchedBy() of an unlink.
   kj::Promise<void> prepareHandover();
   // Notifies all clients (M7), and waits half a second at most. May outlive this object.
 
@@ -32,6 +34,7 @@ class ClientCaches final : private SessionObserver {
                              const std::vector<Watches::AccessTime>& times);
 
   Env& env_;
+  Queries& queries_;
   SessionTable& sessions_;
   LeaseTable& leases_;
   Watches watches_;
