@@ -71,13 +71,18 @@ Task<Outcome<uint64_t>> VersionReader::copyTo(OpenFile& target, uint64_t offset)
 
 Task<Errno> VersionReader::copyRange(uint64_t offset, uint64_t bytes, OpenFile& target,
                                      uint64_t targetOffset) {
+  auto err = co_await copyBytes(vfs_, file_, offset, bytes, target, targetOffset);
+  if (err == Errno::OK) err = co_await verify();
+  co_return err;
+}
+
+Task<Errno> copyBytes(Vfs& vfs, OpenFile& source, uint64_t offset, uint64_t bytes, OpenFile& target,
+                      uint64_t targetOffset) {
   for (uint64_t done = 0; done < bytes;) {
-    auto copied = co_await vfs_.copyRange(file_.handle(), offset + done, target.handle(),
-                                          targetOffset + done, bytes - done, nullptr);
+    auto copied = co_await vfs.copyRange(source.handle(), offset + done, target.handle(),
+                                         targetOffset + done, bytes - done, nullptr);
     if (!copied.ok()) co_return copied.err();
-    auto err = *copied == 0 ? kFileChanged : Errno::OK;
-    if (err == Errno::OK) err = co_await verify();
-    if (err != Errno::OK) co_return err;
+    if (*copied == 0) co_return kFileChanged;
     done += *copied;
   }
   co_return Errno::OK;

@@ -18,6 +18,10 @@ bool haveSameContents(const Attr& a, const Attr& b);  // of one file at two time
 Task<bool> haveSameBytes(OpenFile& a, OpenFile& b, uint64_t offset, uint64_t bytes);
 // Reads that range of both, which outlive the promise. What cannot be read differs.
 
+Task<Errno> copyBytes(Vfs& vfs, OpenFile& source, uint64_t offset, uint64_t bytes, OpenFile& target,
+                      uint64_t targetOffset);
+// Shares blocks where it can. kFileChanged: the source is too short.
+
 std::string versionTag(const Attr& attr);
 // Hex digits and dashes, equal on all clients and across restarts. It changes with the contents,
 // and where a program has set the mtime, with any other change of the inode too.

@@ -14,6 +14,8 @@
 . "$(dirname "$0")/../cluster/lib.sh"
 # shellcheck source=tests/cluster/lib/http.sh
 . "$here/lib/http.sh"
+# shellcheck source=tests/bench/columns.sh
+. "$here/../bench/columns.sh"
 mib=${MIB:-1024} files=${FILES:-10000} connections=${CLIENTS:-16}
 [ $# -gt 0 ] || set -- nginx nginx-sync dfs-1 dfs-2
 [ -x /usr/sbin/nginx ] || fail "install nginx-light"
@@ -47,21 +49,6 @@ start_dfs() { # COPIES
 large() { http /large -f -m 600 "$@"; }
 small() { http "/d/[1-$files]" -f --fail-early --no-progress-meter -Z --parallel-immediate --parallel-max "$connections" -H Expect: "$@"; }
 put() { "$1" -T "$ROOT/$1" && sync -f "$ROOT"; }
-timed() { # COMMAND...
-  local start ms
-  sync -f "$ROOT"
-  start=$(date +%s%N)
-  "$@" > /dev/null
-  ms=$((($(date +%s%N) - start) / 1000000))
-  printf '%9d.%02d' $((ms / 1000)) $((ms % 1000 / 10))
-}
-drop_pages() {
-  find "$ROOT/c" -xdev -type f | python3 -c '
-import contextlib, os, sys
-for path in sys.stdin:
-    with contextlib.suppress(FileNotFoundError), open(path[:-1]) as f:
-        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)'
-}
 measure() { # large|small
   timed put "$1"
   drop_pages
@@ -69,8 +56,8 @@ measure() { # large|small
   timed "$1"
 }
 
-printf '%48s%36s\n%12s' "$mib MiB" "$files files, $connections connections" ""
-printf '%12s' PUT "GET cold" "GET again" PUT "GET cold" "GET again"
+printf '%51s%39s\n%12s' "$mib MiB" "$files files, $connections connections" ""
+printf '%13s' PUT "GET cold" "GET again" PUT "GET cold" "GET again"
 for server; do
   case $server in dfs-*) start_dfs "${server#dfs-}" ;; *) start_nginx ;; esac
   until_true 10 answers 201 /d/ -X MKCOL 2> /dev/null

@@ -15,6 +15,8 @@
 . "$(dirname "$0")/../cluster/lib.sh"
 # shellcheck source=tests/cluster/lib/s3.sh
 . "$here/lib/s3.sh"
+# shellcheck source=tests/bench/columns.sh
+. "$here/../bench/columns.sh"
 mib=${MIB:-1024} files=${FILES:-10000} connections=${CLIENTS:-16}
 read -ra flat <<< "${FLAT:-50000 200000}"
 [ $# -gt 0 ] || set -- mount dfs seaweedfs
@@ -101,22 +103,6 @@ mount_get() {
   if [ "$1" = large ]; then dd if="$M2/home/bench/large" bs=1M status=none; else each_file "$M2/home/bench/d" "$files" read; fi
 }
 mount_list() { [ "$(find "$M2/home/bench/$1" -type f -printf '%s %T@\n' | wc -l)" = "$2" ]; }
-
-timed() { # COMMAND...
-  local start ms
-  sync -f "$ROOT"
-  start=$(date +%s%N)
-  "$@" > /dev/null
-  ms=$((($(date +%s%N) - start) / 1000000))
-  printf '%10d.%02d' $((ms / 1000)) $((ms % 1000 / 10))
-}
-drop_pages() {
-  find "$ROOT" -xdev -type f ! -path "$ROOT/large" | python3 -c '
-import contextlib, os, sys
-for path in sys.stdin:
-    with contextlib.suppress(FileNotFoundError), open(path[:-1]) as f:
-        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)'
-}
 
 printf '%49s%52s\n%10s' "$mib MiB" "$files objects, $connections connections" ""
 printf '%13s' PUT "GET cold" "GET again" PUT "GET cold" "GET again" list "${flat[@]/#/flat }"

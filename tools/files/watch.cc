@@ -155,6 +155,9 @@ Task<void> watchTree(Job& job, const FileOptions& options, Operand operand) {
   job.endsWithoutList();
   InodeId directory;
   {
+    auto found = co_await job.tree().find(operand.path + "/");
+    if (found.ok() && job.tree().isPast(**found))
+      failCommand(kExitFailed, "history cannot be watched; name a directory outside .snap");
     auto held = co_await job.findDirectory(operand, kToRead | kToSearch);
     directory = held->ino;
   }

@@ -1,5 +1,6 @@
 #include "tools/mirror/inode_forms.h"
 
+#include "common/cluster/s3_secret.h"
 #include "common/posix/touched.h"
 #include "common/posix/xattr.h"
 #include "fuse-client/vfs/past.h"
@@ -69,8 +70,8 @@ void describeNode(const Attr& attr, InodeId origin, const std::string& target,
                   schema::MirrorNode::Builder to) {
   to.setKind(attr.kind);
   to.setRdev(attr.rdev);
-  // A mirror of the cluster's root must not give its readers the gateways' S3 keys (tools/gateway/README.md).
-  const std::string secretPrefix = "dfs-s3-secret=";
+  // A mirror of the cluster's root must not give its readers the gateways' S3 keys.
+  auto secretPrefix = std::string(kS3SecretField) + "=";
   bool isSecret = attr.uid == 0 && target.starts_with(secretPrefix);
   if (!target.empty()) to.setTarget(dataOf(isSecret ? secretPrefix : target));
   if (attr.kind != schema::Kind::DIRECTORY && attr.nlink > 1) to.setLinkKey(origin.value);

@@ -87,6 +87,14 @@ ends_with 0 401 put
 ends_with 0 201 put -u ":$token"
 ends_with 0 hello client 'cat web/greeting'
 
+say "the image also serves S3"
+pair=$(client 'dfs token create 1000:1000 --path /web --s3 --json' | jq -er '.accessKey + ":" + .secretKey')
+quietly podman exec -d dfs_gateway_1 dfs-container s3
+eventually podman exec dfs_gateway_1 dfs-container ready 7471
+ends_with 0 200 nsenter -n -t "$(podman inspect -f '{{.State.Pid}}' dfs_gateway_1)" curl --noproxy '*' -sS -m 60 -w '%{http_code}' -X PUT \
+  --aws-sigv4 aws:amz:us-east-1:s3 -u "$pair" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' http://127.0.0.1:7471/bucket
+client 'test -d web/bucket'
+
 say "a store is killed, and replaced by a container with another address"
 old=$(address_of dfs_store2_1)
 quietly podman rm --force --time 0 dfs_store2_1

@@ -726,6 +726,8 @@ class Rights(InBucket):
         self.assertEqual([status(word) for word in (token, one.access, one.secret)], [{200}, {401}, {401}])
         self.expect("403 InvalidAccessKeyId", "GET", "", by=Client(one.url, hashlib.sha256(token.encode()).hexdigest()[:24], token))
         self.assertNotIn(one.secret, ask("token", "ls") + ask("token", "ls", "--json"))
+        logs = "".join(log.read_text(errors="replace") for log in ROOT.glob("c/log/name*.log"))
+        self.assertRegex(logs, "audit: .*" + one.access[:12])
         (record,) = (MOUNT / ".dfs/keys").glob(one.access + "*")
         for command in ["cat"], ["getfattr", "-d", "-m", "-"], ["readlink"]:
             said = subprocess.run([*command, record], user=1500, group=1500, extra_groups=[], capture_output=True)

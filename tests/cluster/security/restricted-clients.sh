@@ -117,7 +117,9 @@ say "tokens are out of reach"
 mkdir -p "$M1/.dfs"
 ends_with 5 "name another path" ask invite client --path /.dfs
 ends_with 5 "restricted client" as squashed "$DFS" token ls --nameserver "$ns"
-ends_with 1 "cannot be a gateway" as web timeout 20 "$DFS_BUILD/tools/dfs-http" --nameserver "$ns" --listen 127.0.0.1:0
+for gateway in dfs-http dfs-s3; do
+  ends_with 1 "cannot be a gateway" as web timeout 20 "$DFS_BUILD/tools/$gateway" --nameserver "$ns" --listen 127.0.0.1:0
+done
 
 say "a mount from before its machine joined again"
 mount_as widened --path /projects/x/sub

@@ -49,6 +49,7 @@ follow resumed "$DFS" watch "$M2/kinds" --since "$end"
 mkdir "$T/later"
 tells resumed created later
 [ "$(cut -f 2 resumed.out | xargs)" = "meanwhile later" ] || fail "$(< resumed.out)"
+ends_with 1 "history cannot be watched" timeout "$PATIENCE" "$DFS" watch "$M2/kinds/.snap" --once
 for cursor in nonsense "$end!" -1; do ends_with 2 cursor timeout "$PATIENCE" "$DFS" watch "$M2/kinds" --once "--since=$cursor"; done
 
 say "moves across the border, and hard links"

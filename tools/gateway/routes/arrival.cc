@@ -1,6 +1,7 @@
 #include "tools/gateway/routes/arrival.h"
 
 #include "fuse-client/paths/new_file.h"
+#include "fuse-client/paths/version_reader.h"
 #include "tools/gateway/routes/guard.h"
 #include "tools/gateway/routes/usage.h"
 
@@ -51,12 +52,9 @@ Task<OpenFile> admit(Call& call, Names names, uint64_t bytes) {
 
 Task<OpenFile> admitCopy(Call& call, Names names, OpenFile& file, uint64_t bytes) {
   auto copy = co_await admit(call, kj::mv(names), bytes);
-  for (uint64_t at = 0; at < bytes;) {
-    auto copied = co_await must(
-        call.tree.vfs().copyRange(file.handle(), at, copy.handle(), at, bytes - at, nullptr));
-    if (copied == 0) refuse(410, "this upload was truncated; start it again");
-    at += copied;
-  }
+  auto err = co_await copyBytes(call.tree.vfs(), file, 0, bytes, copy, 0);
+  if (err == kFileChanged) refuse(410, "this upload was truncated; start it again");
+  if (err != Errno::OK) refuse(err);
   co_return kj::mv(copy);
 }
 

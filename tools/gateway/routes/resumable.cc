@@ -64,12 +64,9 @@ Task<void> addWithinQuota(Call& call, Upload& upload) {
   auto& state = call.services.state;
   auto spot = co_await call.place(upload.names, LastLink::FOLLOW);
   auto quota = co_await quotaOver(call, spot.directory->ino);
-  if (!quota) co_return co_await addUpload(state, upload);
-  upload.quota = quota->quota;
-  auto turn = co_await call.turn({"quota " + std::to_string(upload.quota.value)});
-  auto pending = co_await pendingUploads(state, upload.quota);
+  upload.quota = quota ? quota->quota : InodeId();
   Usage needed{upload.length, 1};
-  co_await checkRoom(call, *quota, needed, pending);
+  auto turn = co_await reserveRoom(call, upload.quota, needed);
   co_await addUpload(state, upload);
 }
 

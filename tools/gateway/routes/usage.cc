@@ -1,6 +1,7 @@
 #include "tools/gateway/routes/usage.h"
 
 #include "common/text/size_text.h"
+#include "tools/gateway/state/uploads.h"
 
 namespace dfs::gateway {
 namespace {
@@ -57,6 +58,16 @@ Task<void> checkRoom(Call& call, FsStat quota, Usage needed, Usage pending) {
   refuse(507, refusalOf(Errno::QUOTA).sentence + " (needed: " + amount(needed) +
                   ", available: " + amount(room) +
                   (pending.isZero() ? ")" : ", unfinished uploads: " + amount(pending) + ")"));
+}
+
+Task<std::optional<Turn>> reserveRoom(Call& call, InodeId quota, Usage needed) {
+  if (!quota) co_return std::nullopt;
+  auto turn = co_await call.turn({"quota " + std::to_string(quota.value)});
+  auto space = co_await call.tree.vfs().statfs(quota);
+  if (space.err() == Errno::STALE || (space.ok() && !space->quota)) co_return std::nullopt;
+  auto pending = co_await pendingUploads(call.services.state, quota);
+  co_await checkRoom(call, must(kj::mv(space)), needed, pending);
+  co_return kj::mv(turn);
 }
 
 Task<void> checkRoomForCopy(Call& call, HeldInode from, Spot to) {

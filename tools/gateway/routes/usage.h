@@ -19,6 +19,8 @@ Task<bool> crossesQuota(Call& call, InodeId directory, InodeId other);
 // These refuse with 507.
 Task<void> checkRoom(Call& call, FsStat quota, Usage needed, Usage pending = {});
 // pending: what unfinished uploads will add.
+Task<std::optional<Turn>> reserveRoom(Call& call, InodeId quota, Usage needed);
+// For an unfinished upload, beside all others. The room stays while the turn is held. Nothing: there is no such quota.
 Task<void> checkRoomForCopy(Call& call, HeldInode from, Spot to);
 
 }  // namespace dfs::gateway

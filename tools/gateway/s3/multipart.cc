@@ -8,7 +8,6 @@
 #include "tools/gateway/s3/objects.h"
 #include "tools/gateway/s3/operations.h"
 #include "tools/gateway/state/multipart_uploads.h"
-#include "tools/gateway/state/uploads.h"
 
 #include <fcntl.h>
 
@@ -38,17 +37,6 @@ Task<MultipartUpload> ownUpload(S3Call& call) {
 
 Task<Turn> turnOfUpload(S3Call& call) {
   return call.turn({"upload " + call.parameter("uploadId")});
-}
-
-Task<std::optional<Turn>> reserveRoom(S3Call& call, InodeId quota, Usage needed) {
-  // The room stays while the turn is held.
-  if (!quota) co_return std::nullopt;
-  auto turn = co_await call.turn({"quota " + std::to_string(quota.value)});
-  auto space = co_await call.tree.vfs().statfs(quota);
-  if (space.err() == Errno::STALE || (space.ok() && !space->quota)) co_return std::nullopt;
-  auto pending = co_await pendingUploads(call.services.state, quota);
-  co_await checkRoom(call, must(kj::mv(space)), needed, pending);
-  co_return kj::mv(turn);
 }
 
 // --- parts ---

@@ -1,5 +1,6 @@
 #include "tools/gateway/state/tokens.h"
 
+#include "common/cluster/s3_secret.h"
 #include "common/crypto/secrets.h"
 #include "common/text/split.h"
 #include "common/text/time_text.h"
@@ -17,8 +18,6 @@ namespace dfs::gateway {
 namespace {
 
 constexpr size_t kTokenBytes = 20;
-constexpr const char* kS3SecretField =
-    "dfs-s3-secret";  // mirrors recognize it, and leave its value out
 constexpr size_t kAccessKeyDigits = 24, kTokenHashDigits = 64;
 
 std::optional<Token> tokenIn(Record record) {
