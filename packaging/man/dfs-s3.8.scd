@@ -123,8 +123,9 @@ bucket-owner-full-control, the storage class STANDARD, and the version null. An 
 
 # KEYS
 
-A key is a path below its bucket. It cannot begin with /, nor have //, NUL, or . or .. between slashes. Symbolic links are followed if they
-are relative and stay inside the bucket. Keys in .snap are read-only, and hidden from a key pair with *--no-history*. Names like
+A key is a path below its bucket. It cannot begin with /, nor have //, NUL, or . or .. between slashes. Reads follow symbolic links that
+are relative and stay inside the bucket. An upload or a delete replaces or removes the link itself, and gets KeyConflict below a link.
+Keys in .snap are read-only, and hidden from a key pair with *--no-history*. Names like
 ._NAME_.dfs-part mark unfinished files, and cannot be created.
 
 An upload creates the directories that its key implies. A delete removes them once they are empty, unless their owner, permissions,

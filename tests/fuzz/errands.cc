@@ -16,6 +16,7 @@
 DFS_UNCALLED_STEP(listFiles)
 DFS_UNCALLED_STEP(describeFile)
 DFS_UNCALLED_STEP(printFile)
+DFS_UNCALLED_STEP(watchTree)
 DFS_UNCALLED_STEP(listVersions)
 DFS_UNCALLED_STEP(listTrash)
 DFS_UNCALLED_STEP(restoreFile)

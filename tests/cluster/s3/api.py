@@ -265,6 +265,17 @@ class Objects(InBucket):
         self.expect("404 NoSuchBucket", "PUT", "d/k", headers={"x-amz-copy-source": "missing/k"})
         self.assertEqual(self.names(), ["a b+ü?"])
 
+    def test_a_copy_keeps_the_type_and_the_holes(self):
+        self.put("a.png", ContentType="image/png")
+        for key in "b", "c.html":
+            self.expect("200", "PUT", key, headers=self.source("a.png"))
+            self.assertEqual(self.expect("200", "HEAD", key).headers["content-type"], "image/png")
+        self.expect("501 NotImplemented", "PUT", "b", headers={"x-amz-checksum-crc32": "AAAAAA==", **self.source("a.png")})
+        os.truncate(self.dir / "b", 1024 * MIB)
+        dfs("quota", "set", self.dir, "20M")
+        self.expect("200", "PUT", "sparse", headers=self.source("b"))
+        self.assertEqual((self.dir / "sparse").stat().st_size, 1024 * MIB)
+
     def test_deletes(self):
         keys = ["a/b/c", "a/b/d", "a/e", " <&> ", "kept"]
         for key in keys:
@@ -515,6 +526,16 @@ class Multipart(InBucket):
                 self.expect("404 NoSuchUpload", method, "c", query={"uploadId": gone})
         self.assertEqual(self.names(), [])
 
+    def test_uploads_end_with_their_bucket(self):
+        upload = self.begin("k")
+        self.part("k", upload, 1, PART)
+        self.assertIn(upload, stored_uploads())
+        late = Request(one, "PUT", self.top + "/d/late", b"xx", form=UNSIGNED).begin(1)
+        s3.delete_bucket(Bucket=self.bucket)
+        self.assertNotIn(upload, stored_uploads())
+        late.send(b"x")
+        self.check(Reply(late.getresponse()), "404 NoSuchBucket")
+
     def test_expiry(self):
         lasting, abandoned = self.begin("k"), self.begin("k", by=brief)
         self.part("k", abandoned, 1, b"data")
@@ -760,6 +781,27 @@ class Rights(InBucket):
                 self.assertLess(one(method, f"{self.top}/{key}").status, 500)
         self.assertEqual([(path.name, path.read_bytes()) for path in (HOME / "beside").iterdir()], [("k", b"outside")])
 
+    def test_changes_follow_no_link(self):
+        """Or a move, which is a copy and a delete, would lose the object."""
+        etag = self.put("d/report", b"report")
+        for name, target in ("latest", "d/report"), ("second", "d/report"), ("third", "d/report"), ("alias", "d"), ("past", ".snap"):
+            (self.dir / name).symlink_to(target)
+        for key in "alias/report", "alias/new/k", "past/k":
+            self.expect("409 KeyConflict", "PUT", key, headers=self.source("d/report"))
+            self.expect("409 KeyConflict", "POST", key, query={"uploads": ""})
+            self.expect("409 KeyConflict", "DELETE", key)
+        self.expect("409 KeyConflict", "PUT", "alias")
+        self.expect("204", "DELETE", "alias")
+        self.expect("412 PreconditionFailed", "PUT", "latest", headers={"if-none-match": "*"})
+        self.expect("412 PreconditionFailed", "DELETE", "second", headers={"if-match": "other"})
+        self.expect("204", "DELETE", "second", headers={"if-match": etag})
+        self.expect("200", "PUT", "latest", headers={"if-match": etag, **self.source("d/report")})
+        self.expect("204", "DELETE", "d/report")
+        self.holds("latest", b"report")
+        self.put("third", b"new")
+        self.assertEqual({path.name: path.is_symlink() for path in self.dir.iterdir()},
+                         {"alias": True, "past": True, "latest": False, "third": False})
+
     def test_history(self):
         self.put("d/k")
         dfs("snapshot", "create", self.dir, "then")
@@ -770,11 +812,13 @@ class Rights(InBucket):
             self.assertEqual(self.get(key), b"old")
             self.expect("404 NoSuchKey", "GET", key, by=limited)
             self.expect("404 NoSuchKey", "PUT", "copy", by=limited, headers=self.source(key))
+        for key in ".snap/then/d/k", "d/.snap/then/k":
             self.expect(self.DENIED, "PUT", key)
         self.expect(self.DENIED, "DELETE", ".snap/then/d/k")
         self.expect(self.DENIED, "PUT", "d/.snap/new", by=limited)
         self.assertEqual((self.keys(), self.keys(limited)), (["d/k", "link"], ["d/k"]))
         self.assertEqual((self.keys(prefix=".snap/then/"), self.keys(limited, prefix=".snap/then/")), ([".snap/then/d/k"], []))
+        self.put("link", b"in place of the link")
         self.expect("200", "PUT", "d/k", headers=self.source(".snap/then/d/k"))
         self.holds("d/k", b"old")
 

@@ -1,5 +1,6 @@
 #!/bin/bash
 # However an object gets into a bucket, it has the replicas of that bucket's policy. A gateway's memory does not grow with an object's size.
+# Lost data gets an error that clients do not retry.
 . "$(dirname "$0")/../lib.sh"
 . "$here/lib/s3.sh"
 up --stores 3 --mounts 1 --replicas 2
@@ -62,3 +63,12 @@ small, large = peak_after(40), peak_after(200)
 print(f"peak memory: {small} MiB after an object of 200 MiB, {large} MiB after one of 1,000")
 assert large < small + 100
 END
+
+say "an object whose only replica is lost"
+store=$("$DFS" where --json "$D/with1/d/put" | jq -er '.blocks[0].copies[0].store')
+dev kill "$store" > /dev/null
+until_true 30 ask node remove "$store" --yes --force &> /dev/null || fail "$store cannot be removed"
+is_lost() { "$DFS" lost ls "$D/with1" | grep -q d/put; }
+until_true 30 is_lost || fail "no loss is listed"
+ends_with 0 InvalidObjectState curl -sS -m 100 --aws-sigv4 aws:amz:us-east-1:s3 -u "$ACCESS_KEY:$SECRET_KEY" \
+  -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$URL/with1/d/put"

@@ -21,9 +21,10 @@ std::optional<Time> mtimeOf(const Call& call) {
 }
 
 Task<void> checkWrite(Call& call, Names names, Spot spot) {
-  if (spot.inode && !spot.inode->isFile())
-    refuse(spot.inode->isDirectory() ? Errno::IS_DIR : Errno::INVAL);
-  co_await checkConditions(call, names, spot);
+  auto read = co_await asRead(call, names, spot);
+  if (read.inode && !read.inode->isFile())
+    refuse(read.inode->isDirectory() ? Errno::IS_DIR : Errno::INVAL);
+  co_await checkConditions(call, names, read);
   co_await checkDavLocks(call, names, spot.inode ? Change::CONTENTS : Change::NAME);
 }
 
@@ -37,9 +38,17 @@ Task<void> annotate(Call& call, OpenFile& file, const Annotation& annotation) {
 
 }  // namespace
 
+Task<Spot> asRead(Call& call, Names names, Spot spot) {
+  if (!spot.inode || !spot.inode->isSymlink()) co_return spot;
+  auto found = co_await call.tree.find(pathOf(names));
+  if (found.err() == Errno::IO) refuse(Errno::IO);
+  spot.inode = found.ok() ? std::optional(*found) : std::nullopt;
+  co_return spot;
+}
+
 Task<OpenFile> admit(Call& call, Names names, uint64_t bytes) {
   mtimeOf(call);
-  auto spot = co_await call.place(names, LastLink::FOLLOW);
+  auto spot = co_await call.place(names, call.uploadedLink);
   co_await checkWrite(call, kj::mv(names), spot);
   auto file = co_await must(beginFile(call.tree, spot));
   if (bytes > kSmallPieceBytes) {  // a smaller body is not worth the RPC
@@ -64,7 +73,7 @@ Task<Arrived> commit(Call& call, Names names, OpenFile& written, Annotation anno
   std::optional<OpenFile> copy;
   for (unsigned tries = 0; tries < kCommitTries; ++tries) {
     auto& file = copy ? *copy : written;
-    auto spot = co_await call.place(names, LastLink::FOLLOW);
+    auto spot = co_await call.place(names, call.uploadedLink);
     std::optional<Turn> turn;
     if (spot.inode) {
       // A long sync must not hold the turn; a short one is not worth doing twice.

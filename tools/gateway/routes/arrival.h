@@ -15,6 +15,9 @@
 
 namespace dfs::gateway {
 
+Task<Spot> asRead(Call& call, Names names, Spot spot);
+// In place of a symbolic link it has what a reader of that path gets, or nothing.
+
 Task<OpenFile> admit(Call& call, Names names, uint64_t bytes = 0);
 // The file to write, without a name. bytes: its size if known, to check the quota early.
 

@@ -45,6 +45,7 @@ struct Call {
   std::string userName = {};  // for pages, if the identity has only ids
   std::string accessKey = {};                            // only over S3
   Validators (*validators)(const Attr&) = validatorsOf;  // that its conditions name
+  LastLink uploadedLink = LastLink::FOLLOW;              // KEEP: an upload replaces a symbolic link
 
   std::string_view field(std::string_view name) const { return request.fields[name]; }
   bool asks(const char* key) const { return target.query.contains(key); }

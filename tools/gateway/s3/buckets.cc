@@ -100,6 +100,7 @@ Task<Response> deleteBucket(S3Call& call) {
   co_await checkDavLocks(call, names, Change::NAME);
   co_await clearDirectories(call, spot, false);
   co_await clearDirectories(call, spot, true);
+  if (spot.inode) co_await abortUploadsIn(call, (*spot.inode)->ino);
   co_await call.services.state.sync();
   co_return Response(204);
 }

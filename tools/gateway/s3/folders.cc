@@ -67,7 +67,7 @@ Task<bool> pruneOne(S3Call& call, Names names) {
 }
 
 Task<void> makeImplied(S3Call& call, Names names) {
-  auto spot = co_await call.place(names, LastLink::FOLLOW);
+  auto spot = co_await call.place(names, LastLink::KEEP);
   if (!spot.inode) co_await checkDavLocks(call, names, Change::NAME);
   auto made = co_await call.tree.makeDirectory(spot);
   if (made.err() == Errno::EXIST) co_return;
@@ -98,14 +98,29 @@ Task<bool> hasSettings(Vfs& vfs, Attr directory) {
       own.policy || !rule.inherited;
 }
 
-Task<Names> firstMissing(S3Call& call, Names names) {
-  for (;; names.pop_back()) {
-    auto spot = co_await call.tree.locate(pathOf(names), LastLink::FOLLOW);
-    if (spot.err() == Errno::NOT_DIR) refuseKeyConflict();
-    if (spot.err() == Errno::NO_ENT && names.size() > 1) continue;
-    must(spot.err());
-    co_return names;
+Task<Parents> parentsOf(S3Call& call, Names names) {
+  auto directory = co_await must(call.tree.find("/"));
+  Parents parents;
+  for (; parents.count + 1 < names.size(); ++parents.count) {
+    auto found = co_await call.tree.spotIn(directory, names[parents.count]);
+    bool wasPruned = found.err() == Errno::NO_ENT || found.err() == Errno::STALE;
+    if (wasPruned && parents.count > 0) co_return Parents{parents.count - 1};
+    auto spot = must(kj::mv(found));
+    if (spot.inode && spot.inode->isSymlink()) {
+      refuse(409, "KeyConflict",
+             "a folder of this key is a symbolic link; change the object by its real key");
+    }
+    parents.isBlocked = spot.inode && !spot.inode->isDirectory();
+    if (!spot.inode || parents.isBlocked) break;
+    directory = *spot.inode;
   }
+  co_return parents;
+}
+
+Task<Names> firstMissing(S3Call& call, Names names) {
+  auto parents = co_await parentsOf(call, names);
+  if (parents.isBlocked) refuseKeyConflict();
+  co_return firstNames(names, parents.count + 1);
 }
 
 Task<void> makeParents(S3Call& call, Names names) {
@@ -122,7 +137,7 @@ Task<void> pruneParents(S3Call& call, Names names) {
 }
 
 Task<HeldInode> putFolder(S3Call& call, Names names, Metadata metadata) {
-  auto spot = co_await call.place(names, LastLink::FOLLOW);
+  auto spot = co_await call.place(names, LastLink::KEEP);
   auto turn = co_await call.turn({subjectOf(spot)});
   spot = co_await call.again(spot);
   if (spot.inode && !spot.inode->isDirectory()) refuseKeyConflict();

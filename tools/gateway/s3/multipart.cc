@@ -35,8 +35,8 @@ Task<MultipartUpload> ownUpload(S3Call& call) {
   co_return kj::mv(*upload);
 }
 
-Task<Turn> turnOfUpload(S3Call& call) {
-  return call.turn({"upload " + call.parameter("uploadId")});
+Task<Turn> turnOfUpload(S3Call& call, const std::string& id) {
+  return call.turn({"upload " + id});
 }
 
 // --- parts ---
@@ -190,7 +190,7 @@ Task<Response> createMultipartUpload(S3Call& call) {
   auto metadata = metadataIn(call.request.fields);
   co_await beginObject(call, 0);  // refuses now what would be refused in the end
   auto names = co_await firstMissing(call, call.target.names);
-  auto spot = co_await call.tree.locate(pathOf(names), LastLink::FOLLOW);
+  auto spot = co_await call.tree.locate(pathOf(names), LastLink::KEEP);
   auto quota = co_await quotaOver(call, spot.ok() ? spot->directory->ino : call.bucket);
   MultipartId id{call.tree.host().env().clock.wallTime(), call.bucket,
                  quota ? quota->quota : InodeId(), call.services.uploadLifeSec};
@@ -258,7 +258,7 @@ Task<Response> listParts(S3Call& call) {
 Task<Response> completeMultipartUpload(S3Call& call) {
   auto document = co_await call.readDocument();
   auto chosen = parseChosenParts(document);
-  auto turn = co_await turnOfUpload(call);
+  auto turn = co_await turnOfUpload(call, call.parameter("uploadId"));
   auto upload = co_await findOwnUpload(call);
   auto attr = co_await completedEarlier(call);
   if (!attr && !upload) refuseMissingUpload();
@@ -271,10 +271,18 @@ Task<Response> completeMultipartUpload(S3Call& call) {
 }
 
 Task<Response> abortMultipartUpload(S3Call& call) {
-  auto turn = co_await turnOfUpload(call);
+  auto turn = co_await turnOfUpload(call, call.parameter("uploadId"));
   auto upload = co_await ownUpload(call);
   co_await removeMultipartUpload(call.services.state, upload.id);
   co_return Response(204);
+}
+
+Task<void> abortUploadsIn(S3Call& call, InodeId bucket) {
+  auto ids = co_await multipartUploadsIn(call.services.state, bucket);
+  for (auto& id : ids) {
+    auto turn = co_await turnOfUpload(call, id);
+    co_await removeMultipartUpload(call.services.state, id);
+  }
 }
 
 }  // namespace dfs::gateway::s3

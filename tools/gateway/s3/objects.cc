@@ -12,7 +12,7 @@ namespace {
 
 constexpr unsigned kTriesBesidePruning = 8;
 
-template <typename T> Task<T> despitePruning(kj::Function<kj::Promise<T>()> work) {
+template <typename T> Task<T> despitePruning(S3Call& call, kj::Function<kj::Promise<T>()> work) {
   // A DELETE may remove an empty parent at any moment.
   for (unsigned tries = 0; tries < kTriesBesidePruning; ++tries) {
     auto tried = co_await attempt(work());
@@ -22,6 +22,7 @@ template <typename T> Task<T> despitePruning(kj::Function<kj::Promise<T>()> work
     bool mayPass =
         refusal && refusal->code.empty() && (refusal->status == 404 || refusal->status == 409);
     if (!mayPass) kj::throwFatalException(kj::mv(failure));
+    co_await call.findBucket(call.address.bucket);
   }
   refuse(503, "SlowDown", "others keep changing the folders of this key; try again");
 }
@@ -37,9 +38,10 @@ void checkNewKey(const S3Call& call) {
 Task<OpenFile> admitObject(S3Call& call, uint64_t bytes) {
   // The file is made in the deepest directory that exists. New ones inherit all that it does.
   auto names = co_await firstMissing(call, call.target.names);
-  auto spot = co_await call.place(names, LastLink::FOLLOW);
+  auto spot = co_await call.place(names, LastLink::KEEP);
   bool isWhole = names.size() == call.target.names.size();
   if (spot.inode && !isWhole) refuse(Errno::NO_ENT);  // it was made meanwhile
+  spot = co_await asRead(call, names, spot);
   if (spot.inode && !spot.inode->isFile()) refuseKeyConflict();
   if (!spot.inode && call.request.fields.has("if-match")) refuseMissingKey();
   kj::Promise<OpenFile> admitted = admit(call, names, bytes);
@@ -55,7 +57,7 @@ Task<Attr> withParents(S3Call& call, kj::Function<kj::Promise<Attr>()> naming) {
   auto once = [&]() {
     return kj::Promise<void>(makeParents(call, call.target.names)).then([&]() { return naming(); });
   };
-  auto tried = co_await attempt(kj::Promise<Attr>(despitePruning<Attr>(once)));
+  auto tried = co_await attempt(kj::Promise<Attr>(despitePruning<Attr>(call, once)));
   KJ_IF_MAYBE(attr, tried.value) co_return *attr;
   co_await pruneParents(call, call.target.names);
   kj::throwFatalException(kj::mv(KJ_ASSERT_NONNULL(tried.failure)));
@@ -92,7 +94,7 @@ Task<OpenFile> beginObject(S3Call& call, uint64_t bytes) {
   if (call.namesFolder())
     refuse(400, "InvalidArgument", "a key that ends in / is a directory, and cannot hold data");
   return despitePruning<OpenFile>(
-      [&call, bytes]() -> kj::Promise<OpenFile> { return admitObject(call, bytes); });
+      call, [&call, bytes]() -> kj::Promise<OpenFile> { return admitObject(call, bytes); });
 }
 
 Task<Attr> commitObject(S3Call& call, OpenFile& written, Metadata metadata) {
@@ -138,6 +140,9 @@ Task<CopySource> openCopySource(S3Call& call) {
   co_await refuseLostData(losses, *inode);
   source.metadata = co_await metadataOf(call.tree.vfs(), *inode);
   source.metadata.erase(kUploadIdEntry);
+  if (inode.isFile())
+    source.metadata.try_emplace("content-type",
+                                call.services.types.of(namesOfKey(address.key).back()));
   co_return kj::mv(source);
 }
 

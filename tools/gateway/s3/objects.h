@@ -23,7 +23,7 @@ struct CopySource {
   Metadata metadata;
 };
 Task<CopySource> openCopySource(S3Call& call);  // of x-amz-copy-source, under its conditions
-Task<void> refuseLostData(LossCheck& losses, Attr source);  // before it is copied by reference
+Task<void> refuseLostData(LossCheck& losses, Attr source);  // 409
 
 Task<void> receiveBody(S3Call& call, OpenFile& file, uint64_t offset);
 void addChecksum(Response& response, const std::optional<Checksum>& checksum);

@@ -36,5 +36,6 @@ Task<Response> uploadPart(S3Call& call);  // or copies one
 Task<Response> listParts(S3Call& call);
 Task<Response> completeMultipartUpload(S3Call& call);
 Task<Response> abortMultipartUpload(S3Call& call);
+Task<void> abortUploadsIn(S3Call& call, InodeId bucket);  // of all users, once it is removed
 
 }  // namespace dfs::gateway::s3

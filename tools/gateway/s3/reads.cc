@@ -80,7 +80,12 @@ Task<Response> getObject(S3Call& call) {
     kj::Promise<Response> answer = getObjectVersion(call, kj::mv(version));
     return answer.then([&response](Response made) { response.emplace(kj::mv(made)); });
   };
-  co_await retryIfChanged(call, kj::mv(inode), begin);
+  auto failure = co_await attempt(kj::Promise<void>(retryIfChanged(call, inode, begin)));
+  KJ_IF_MAYBE(e, failure) {
+    LossCheck losses(call.tree.vfs());
+    if (refusalFor(*e).status == 503) co_await refuseLostData(losses, *inode);  // no retry helps
+    kj::throwFatalException(kj::mv(*e));
+  }
   co_return kj::mv(response).value_or(Response(500));
 }
 

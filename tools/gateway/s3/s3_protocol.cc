@@ -64,6 +64,7 @@ class S3Protocol final : public Protocol {
     Call call{services_, request, {}, kj::mv(identity), secret, top, ""};
     call.accessKey = accessKey;
     call.validators = objectValidators;
+    call.uploadedLink = LastLink::KEEP;
     co_return kj::heap(S3Call{kj::mv(call), kj::mv(address), top, directories_});
   }
 

@@ -15,6 +15,7 @@ Task<Response> copyObject(S3Call& call) {
     refuse(400, "InvalidArgument", "x-amz-metadata-directive must be COPY or REPLACE");
   if (call.request.fields.has("x-amz-copy-source-range"))
     refuse(400, "InvalidArgument", "only a part of a multipart upload can be a copy of a range");
+  if (checksumIn(call.request.fields)) refuse(501, "NotImplemented", "a copy takes no checksum");
   auto source = co_await openCopySource(call);
   auto metadata = directive == "REPLACE" ? metadataIn(call.request.fields) : source.metadata;
   auto size = source.reader ? source.reader->size() : 0;
@@ -22,7 +23,7 @@ Task<Response> copyObject(S3Call& call) {
   if (call.namesFolder() && size == 0) {
     attr = co_await commitFolder(call, kj::mv(metadata));
   } else {
-    auto file = co_await beginObject(call, size);
+    auto file = co_await beginObject(call, std::min(size, source.attr.allocated));
     if (source.reader) co_await must(source.reader->copyRange(0, size, file, 0));
     if (size > kLargePieceBytes) co_await must(file.sync());  // before the name's turn is taken
     attr = co_await commitObject(call, file, kj::mv(metadata));
@@ -42,6 +43,7 @@ Task<void> removeObject(S3Call& call, std::string key) {
                                              : spot.inode->isFile() || spot.inode->isSymlink());
   };
   bool isConditional = call.request.fields.has("if-match");
+  co_await parentsOf(call, names);
   auto located = co_await call.tree.locate(pathOf(names), LastLink::KEEP);
   bool isAbsent = located.err() == Errno::NO_ENT || located.err() == Errno::NOT_DIR;
   if (!isAbsent) must(located.err());
@@ -53,13 +55,14 @@ Task<void> removeObject(S3Call& call, std::string key) {
     isAbsent = located.err() == Errno::NO_ENT || located.err() == Errno::STALE;
     if (!isAbsent) must(located.err());
   }
-  if (isAbsent || !isObject(*located)) {
-    if (isConditional) refuseMissingKey();
-    co_return;
-  }
+  std::optional<Spot> read;
+  if (!isAbsent && isObject(*located)) read = co_await asRead(call, names, *located);
+  if (isConditional && (!read || !isObject(*read))) refuseMissingKey();
+  // A link goes also if it leads nowhere: its target may have been deleted just before.
+  if (!read || (read->inode && !isObject(*read))) co_return;
   auto spot = *located;
   if (call.isPast(spot)) refuse(Errno::RO_FS);
-  co_await checkConditions(call, names, spot);
+  co_await checkConditions(call, names, *read);
   co_await checkDavLocks(call, names, Change::NAME);
   co_await checkProgramLocks(call, spot);
   spot.expecting = expectedOfTarget(call);
