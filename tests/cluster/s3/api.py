@@ -435,6 +435,15 @@ class Listings(InBucket):
         for query in {"max-keys": -1}, {"encoding-type": "x"}, {"list-type": 2, "continuation-token": "x"}:
             self.expect("400 InvalidArgument", "GET", "", query=query)
 
+    def test_a_sorted_directory_is_not_stale(self):
+        for n in range(1100):
+            (self.dir / f"k{n}").touch()
+        stamp = self.dir.stat().st_mtime_ns
+        for n in range(5):
+            self.assertEqual(self.keys(prefix="new"), [f"new{old}" for old in range(n)])
+            (self.dir / f"new{n}").touch()
+            os.utime(self.dir, ns=(stamp, stamp))
+
     def test_a_page_has_1000_keys(self):
         names = [f"{n:04}" for n in range(1003)]
         for name in names:

@@ -12,6 +12,7 @@ namespace {
 constexpr uint64_t kTicketLifeMs = 60'000;
 constexpr size_t kTicketsMax = 64;  // for one directory
 constexpr uint32_t kNamesPerRead = 4096;
+constexpr size_t kResortedEntriesMax = 1000;  // a page
 
 }  // namespace
 
@@ -66,6 +67,7 @@ Task<Outcome<SortedDirectories::Shared>> SortedDirectories::of(Call& call, HeldI
     for (auto& entry : *entries) names->add(entry.name, entry.inode->kind);
     if (!entries->empty()) continue;
     names->sort();
+    if (!isPersonal && names->size() > kResortedEntriesMax) store(*directory, names);
     co_return Shared(names);
   }
   auto slot = call.services.searches.take(std::to_string(tree.caller().uid));
