@@ -64,6 +64,7 @@ bool Contention::mayPreempt(InodeId ino, SessionId session) const {
   auto found = contended_.find(ino);
   if (found == contended_.end()) return true;
   const auto& inode = found->second;
+  if (inode.lastUser == session && inode.refusals == kRefusalsMax) return true;
   return (inode.lastUser == session ? inode.lastUseByOther : inode.lastUse) <=
          removals_.at(session).began;
 }

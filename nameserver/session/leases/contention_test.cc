@@ -46,8 +46,10 @@ TEST_F(TreeRemoval, TakesWhatWasRecalledUnlessOthersStillUseIt) {
   EXPECT_TRUE(contention.mayOffer(kDirectory, kRemover));
   contention.used(kDirectory, kReader);
   EXPECT_FALSE(contention.mayPreempt(kDirectory, kRemover));
-  EXPECT_FALSE(contention.mayOffer(kDirectory, kRemover));
+  for (int n = 0; n < 15; ++n) contention.changed(kDirectory, kRemover);
   EXPECT_FALSE(contention.mayPreempt(kDirectory, kRemover));
+  contention.changed(kDirectory, kRemover);
+  EXPECT_TRUE(contention.mayPreempt(kDirectory, kRemover));
 }
 
 }  // namespace
