@@ -84,9 +84,13 @@ def serial_outcomes(local, calls):
 
 
 def is_as_on_ext4(calls, results):
-    """Linux looks up the source of a link before it locks anything, so on ext4 too it can find that file at its target."""
-    return any(calls[side][0] == 'link' and results == ['EEXIST', 'ok'][::1 - 2 * side] and
-               calls[1 - side][0] in ('rename', 'noreplace') and calls[1 - side][1:] == calls[side][1:] for side in (0, 1))
+    """Linux looks up the source of a link before it locks anything, so on ext4 too it can find that file at its target, or replaced."""
+    for (link, other), outcome in (calls, results), (calls[::-1], results[::-1]):
+        if link[0] == 'link' and outcome == ['EEXIST', 'ok'] and other[0] in ('rename', 'noreplace') and other[1:] == link[1:]:
+            return True
+        if link[0] == 'link' and outcome == ['ENOENT', 'ok'] and other[0] == 'rename' and other[2] == link[1] and link[1] in FILES:
+            return True
+    return False
 
 
 def serve(pipe):

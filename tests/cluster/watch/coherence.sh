@@ -10,9 +10,11 @@ DFS_OPTION=notify${DFS_OPTION:+,$DFS_OPTION} up --stores 2 --mounts 2 --replicas
 chmod 755 "$ROOT" "$ROOT/c"
 mkdir -m 755 "$ROOT/reference" "$M1/one" "$M1/two"
 follow first inotifywait -rm -e modify,attrib,close_write,move,create,delete --format %f "$M1"
+first=$!
 follow second inotifywait -rm -e modify,attrib,close_write,move,create,delete --format %f "$M2"
+second=$!
 both_echo() { # NAME
-  mkdir "$M2/$1-2" "$M1/$1-1"
+  mkdir "$M2/one/$1-2" "$M1/one/$1-1"
   PATIENCE=$((PATIENCE * 10)) tells first "$1-2"
   PATIENCE=$((PATIENCE * 10)) tells second "$1-1"
 }
@@ -27,6 +29,11 @@ differential() { timeout $((seconds + 120)) "$DFS_BUILD/tests/dfs_posix_differen
 case $(stat -f -c %T "$ROOT") in
   ext2/ext3 | xfs)
     say "differential, on one mount"
+    kill "$first" "$second" # it compares access times, which their listings would move
+    wait "$first" "$second" || true
+    mount_with lister noatime
+    follow first python3 "$here/watch/watch_trees.py" "$M1" "$ROOT/lister" one two
+    follow second python3 "$here/watch/watch_trees.py" "$M2" "$ROOT/lister" one two
     differential "$M1/one"
     say "differential, on two mounts"
     differential "$M1/two" "$M2/two"
