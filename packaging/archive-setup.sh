@@ -30,6 +30,7 @@ relocate() {
   if at_least "$(getconf GNU_LIBC_VERSION 2> /dev/null)" "$our_glibc"; then loader=$system_loader libraries=$top/lib; fi
   trap 'rm -f bin/.new' EXIT
   for program in bin/*; do
+    [ ! -L "$program" ] || continue
     cp "$program" bin/.new # it may be running
     patchelf --set-interpreter "$loader" bin/.new
     patchelf --force-rpath --set-rpath "$libraries" bin/.new # unlike a RUNPATH, this also holds for the libraries' dependencies

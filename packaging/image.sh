@@ -61,9 +61,10 @@ take_program() { # FILE, and the packages of its libraries
 
 take_build() {
   local program
-  for program in nameserver/dfs-nameserver storaged/dfs-storaged fuse-client/dfs-mount tools/dfs tools/dfs-http tools/dfs-s3; do
+  for program in nameserver/dfs-nameserver storaged/dfs-storaged fuse-client/dfs-mount tools/dfs tools/dfs-http; do
     take_program "$build/$program"
   done
+  ln -s dfs-http "$files/usr/bin/dfs-s3"
   version=$("$build/tools/dfs" --version | awk '{ print $2; exit }')
   needs+=', fuse3'
 }

@@ -7,7 +7,7 @@ source=$(realpath "$here/../..")
 cmake -S "$source" -B "$ROOT/build" -G Ninja -DDFS_TESTS=OFF -DCMAKE_INSTALL_PREFIX=/usr/local > "$ROOT/out" 2>&1 || fail "$(tail "$ROOT/out")"
 cmake --build "$ROOT/build" --target man > /dev/null
 # As if it were built there.
-for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-storaged tools/dfs tools/dfs-http tools/dfs-s3; do
+for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-storaged tools/dfs tools/dfs-http; do
   cp "$DFS_BUILD/$program" "$ROOT/build/$program"
   ldd -u "$DFS_BUILD/$program" || fail "$program links a library that it does not use, and the package would depend on it"
 done
@@ -22,6 +22,8 @@ done
 for helper in mount.dfs mount.fuse.dfs umount.dfs umount.fuse.dfs; do
   [ -L "usr/sbin/$helper" ] && [ -L "usr/local/sbin/$helper" ] || fail "no $helper"
 done
+ends_with 0 'over S3' usr/local/bin/dfs-s3 --help
+ends_with 0 'over HTTP' usr/local/bin/dfs-http --help
 [ "$(readlink usr/sbin/mount.dfs)" = /usr/local/bin/dfs-mount ]
 [ "$(readlink usr/sbin/umount.fuse.dfs)" = /usr/local/bin/dfs ]
 grep -qx 'ExecStart=/usr/local/bin/dfs-storaged --user dfs' etc/systemd/system/dfs-storaged.service || fail "the unit names another program"

@@ -10,7 +10,7 @@ dfs_library(dfs_routes routes dfs_gateway_state dfs_restore PkgConfig::ARCHIVE)
 dfs_library(dfs_gateway . dfs_routes)
 dfs_library(dfs_s3 s3 dfs_gateway PkgConfig::ISAL)
 
-dfs_program(dfs-http main.cc dfs_gateway)
-dfs_program(dfs-s3 s3/main.cc dfs_s3)
-# Beside dfs, which starts them.
-set_target_properties(dfs-http dfs-s3 PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tools)
+dfs_program(dfs-http main.cc dfs_s3)
+# Beside dfs, which starts them. packaging/system.cmake.in installs the link.
+set_target_properties(dfs-http PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tools)
+file(CREATE_LINK dfs-http ${CMAKE_BINARY_DIR}/tools/dfs-s3 SYMBOLIC)
