@@ -3,6 +3,7 @@
 #include "common/base/checksum.h"
 #include "common/base/limits.h"
 #include "tests/sim/cluster_check.h"
+#include "tests/sim/cluster_health.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -14,6 +15,7 @@ constexpr uint64_t kSliceMs = 20;
 SimCluster::SimCluster(uint64_t seed, SimShape shape)
     : world(seed),
       cacheDisk(world.time, seed),
+      secrets_(seed),
       shape_(shape),
       names_(shape.nameservers),
       stores_(shape.stores),
@@ -203,23 +205,6 @@ std::optional<uint32_t> SimCluster::leader() {
 
 bool SimCluster::namesRun() {
   return nameservers() == 1 ? nameRuns(0) : leader().has_value();
-}
-
-std::string SimCluster::groupTrouble() {
-  for (auto& one : names_) {
-    if (!one.started) return "the name server is not up";
-  }
-  if (nameservers() == 1) return "";
-  auto leading = leader();
-  if (!leading) return "no name server leads";
-  auto& replicator = member(*leading)->replicator();
-  auto& configuration = replicator.configuration();
-  if (configuration.members.size() != nameservers()) return "the group has other members";
-  if (configuration.voters() != ((nameservers() - 1) | 1)) return "the group lacks voters";
-  for (auto& one : configuration.members) {
-    if (!replicator.progress(one.id).fit()) return one.name + " does not keep up";
-  }
-  return "";
 }
 
 std::string SimCluster::divergence() {
@@ -501,12 +486,6 @@ kj::Maybe<View> SimCluster::view() {
   return result;
 }
 
-static size_t blocksWithLostUnits(BlockStore& store) {
-  size_t count = 0;
-  for (auto block : store.list(BlockId(), UINT32_MAX)) count += store.lost(block).any();
-  return count;
-}
-
 kj::Own<Vfs> SimCluster::newCommand(SimProcess& process, std::string what) {
   VfsOptions options;
   for (uint32_t i = 0; i < nameservers(); ++i) options.nameservers.push_back(nameAddress(i));
@@ -516,56 +495,19 @@ kj::Own<Vfs> SimCluster::newCommand(SimProcess& process, std::string what) {
   return newVfs(process.env, options);
 }
 
-std::string SimCluster::stripeTrouble() {
-  if (!leader()) return "no name server leads";
-  auto& cluster = *member(*leader())->leader()->cluster;
-  for (const auto& [id, chain] : cluster.view().chains) {
-    for (const auto& stripe : chain.stripes) {
-      const auto* report = cluster.stripeReport({id, stripe.code});
-      if (report == nullptr || report->epoch != chain.epoch ||
-          !(report->isEmpty || report->complete.count() == stripe.code.width()))
-        return "a stripe of chain " + std::to_string(id.value) + " is not complete";
-    }
-  }
-  return "";
-}
-
-std::string SimCluster::latecomerTrouble() {
-  for (const auto& [id, chain] : member(leader().value())->leader()->cluster->view().chains) {
-    if (!chain.latecomers.empty()) return "chain " + std::to_string(id.value) + " has latecomers";
-  }
-  return "";
-}
-
 std::string SimCluster::trouble() {
-  if (auto why = groupTrouble(); !why.empty()) return why;
+  for (auto& one : names_) {
+    if (!one.started) return "the name server is not up";
+  }
+  if (auto why = membershipTrouble(*this); !why.empty()) return why;
   for (auto& c : clients_) {
     if (c.vfs.get() == nullptr || !c.attached) return c.machine + " is not attached";
   }
   for (uint32_t i = 0; i < shape_.stores; ++i) {
     if (!stores_[i].started || !stores_[i].server->ready()) return storeName(i) + " is not ready";
-    auto marked = lostWritesExpected_ ? blocksWithLostUnits(store(i).store()) : 0;
-    std::string status = store(i).statusJson(), key = "\"badBlocks\":";
-    if (std::stoul(status.substr(status.find(key) + key.size())) > marked)
-      return storeName(i) + " has bad copies";
+    if (auto why = replicaTrouble(*this, i, lostWritesExpected_); !why.empty()) return why;
   }
-  KJ_IF_MAYBE(v, view()) {
-    if (v->nodes.size() != shape_.stores) return "stores are missing in the view";
-    for (auto& [id, node] : v->nodes) {
-      if (!node.online) return node.name + " is offline";
-      if (node.role.duty == Duty::FILLING) return node.name + " has not got its share";
-    }
-    if (v->chains.empty()) return "there are no chains";
-    for (auto& [id, chain] : v->chains) {
-      if (chain.servingCount() != chain.members.size() ||
-          chain.members.size() != kj::min(uint32_t(chain.replicas), shape_.stores)) {
-        return "chain " + std::to_string(id.value) + " is not whole";
-      }
-    }
-    auto why = stripeTrouble();
-    return why.empty() ? latecomerTrouble() : why;
-  }
-  return "the name server does not answer";
+  return chainTrouble(*this);
 }
 
 bool SimCluster::waitHealthy(uint64_t ms) {

@@ -13,6 +13,7 @@
 #include "storaged/server.h"
 #include "tests/sim/kernel_model.h"
 #include "tests/sim/last_copy_oracle.h"
+#include "tests/sim/seeded_secrets.h"
 #include "tests/sim/sim_operator.h"
 #include "tests/sim/tolerance_oracle.h"
 #include "tests/sim/world/sim_cache_disk.h"
@@ -37,7 +38,7 @@ struct SimShape {
   uint32_t nameservers = 1;
   bool shortLog = false;  // members keep little for each other, so one that was down needs a snapshot
   std::optional<SecurityMode> security = {};
-  // None: no process knows of TLS. CLOSED: every machine begins with a server's key; keys are random, whatever the seed.
+  // None: no process knows of TLS. CLOSED: every machine begins with a server's key.
   uint64_t mountMemoryBytes = kMountMemory;
   bool directIo = false;
   KernelWaits kernelWaits = {};
@@ -191,11 +192,9 @@ class SimCluster {
   template <typename S> static void drop(Daemon<S>& daemon);
   kj::Own<SimProcess> newProcess(const std::string& machine, std::string directory);
   void tend();
-  std::string groupTrouble();
-  std::string stripeTrouble();
-  std::string latecomerTrouble();  // REQUIRES: a leader
   void sizeDisk(uint32_t store);
 
+  SeededSecrets secrets_;
   SimShape shape_;
   bool endsExpected_ = false;
   bool lostWritesExpected_ = false;

@@ -48,6 +48,15 @@ struct TwoShells : SecureHistory {
   std::optional<ShellModel> a, b;
 };
 
+TEST(SharingCosts, ASecureHistoryRepeatsExactly) {
+  auto trace = []() {
+    TwoShells c;
+    c.makeFiles();
+    return c.world.network.traceHash();
+  };
+  EXPECT_EQ(trace(), trace());
+}
+
 TEST(SharingCosts, M1ANewNameLeavesTheOthersCached) {
   TwoShells c;
   c.makeFiles();
