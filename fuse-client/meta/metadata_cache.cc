@@ -14,7 +14,6 @@ constexpr size_t kXattrBytesPerInode = 512;  // likewise
 constexpr size_t kEvictedShare = 8;
 // Each drop delays the mount that makes the change, and keeps it from leasing the directory (D6).
 constexpr size_t kUnusedDropsMax = 16, kNamesWorthADrop = 4;
-constexpr size_t kListedMax = 20'000;  // of one directory; then the next page replaces them
 
 MetadataCache::Change::Keeps keptBy(schema::Command::Do::Reader what) {
   using Keeps = MetadataCache::Change::Keeps;
@@ -77,8 +76,8 @@ std::vector<Touched> MetadataCache::touched(schema::Command::Reader command) {
   return touchedBy(command.getDo(), [this](InodeId parent, capnp::Data::Reader name) {
     auto directory = directories_.find(parent.value);
     if (directory == directories_.end()) return InodeId();
-    auto found = directory->second.names.find(textOf(name));
-    return found == directory->second.names.end() ? InodeId() : found->second.orDefault(InodeId());
+    const auto* record = directory->second.entries.record(textOf(name));
+    return record == nullptr ? InodeId() : record->orDefault(InodeId());
   });
 }
 
@@ -107,28 +106,25 @@ MetadataCache::Directory* MetadataCache::useDirectory(InodeId ino) {
   if (found == directories_.end() || !valid()) return nullptr;
   auto& directory = found->second;
   directory.lastUse = ++uses_;
-  directory.dropsLeft = directory.whole
+  const auto& entries = directory.entries;
+  directory.dropsLeft = entries.hasAllNames()
                             ? kUnusedDropsMax
-                            : std::min(kUnusedDropsMax, directory.names.size() / kNamesWorthADrop);
+                            : std::min(kUnusedDropsMax, entries.nameCount() / kNamesWorthADrop);
   return &directory;
 }
 
 kj::Maybe<InodeId> MetadataCache::lookup(InodeId parent, const std::string& name) {
   auto* directory = useDirectory(parent);
   if (directory == nullptr) return nullptr;
-  auto known = directory->names.find(name);
-  if (known != directory->names.end()) return known->second;
-  if (!directory->whole) return nullptr;
+  if (const auto* record = directory->entries.record(name)) return *record;
+  if (!directory->entries.hasAllNames()) return nullptr;
   ++answers_;
   return InodeId();
 }
 
 bool MetadataCache::isEmpty(InodeId directory) {
   auto* known = useDirectory(directory);
-  if (known == nullptr || !known->whole) return false;
-  auto& names = known->names;
-  return std::all_of(names.begin(), names.end(),
-                     [](auto& one) { return one.second.orDefault(kRootInode) == InodeId(); });
+  return known != nullptr && known->entries.isEmpty();
 }
 
 kj::Maybe<MetadataCache::Listing> MetadataCache::listing(InodeId ino, uint64_t from, size_t most) {
@@ -142,30 +138,19 @@ kj::Maybe<MetadataCache::Listing> MetadataCache::listing(InodeId ino, uint64_t f
 
 kj::Maybe<MetadataCache::Listing> MetadataCache::peekListing(InodeId ino, uint64_t from) const {
   auto found = directories_.find(ino.value);
-  if (found == directories_.end() || from < found->second.listedFrom) return nullptr;
-  auto& directory = found->second;
-  auto& all = directory.listed;
-  auto next = std::upper_bound(all.begin(), all.end(), from,
-                               [](uint64_t cookie, auto& one) { return cookie < one.cookie; });
-  if (next == all.end() && !directory.listedAll) return nullptr;
-  return Listing{directory.parent,
-                 kj::arrayPtr(all.data() + (next - all.begin()), all.data() + all.size())};
+  if (found == directories_.end()) return nullptr;
+  return found->second.entries.listedAfter(from);
 }
 
 size_t MetadataCache::listedAround(InodeId ino, uint64_t cookie) const {
   auto found = directories_.find(ino.value);
-  if (found == directories_.end()) return 0;
-  auto& directory = found->second;
-  return cookie >= directory.listedFrom && cookie <= directory.listedEnd() ? directory.listed.size()
-                                                                           : 0;
+  if (found == directories_.end() || !found->second.entries.isListedAround(cookie)) return 0;
+  return found->second.entries.listed().entries.size();
 }
 
-MetadataCache::ListedPart MetadataCache::listedPart(InodeId ino) const {
+MetadataCache::Listing MetadataCache::listedPart(InodeId ino) const {
   auto found = directories_.find(ino.value);
-  if (found == directories_.end()) return {};
-  const auto& known = found->second;
-  return {known.parent, kj::arrayPtr(known.listed.data(), known.listed.size()),
-          known.listedAll && known.listedFrom == kFirstCookie};
+  return found == directories_.end() ? Listing() : found->second.entries.listed();
 }
 
 kj::Maybe<schema::Attr::Reader> MetadataCache::attributes(InodeId ino) {
@@ -264,6 +249,12 @@ MetadataCache::Directory& MetadataCache::addDirectory(InodeId ino) {
   return place->second;
 }
 
+template <typename Function> void MetadataCache::update(Directory& directory, Function change) {
+  names_ -= directory.entries.size();
+  change(directory.entries);
+  names_ += directory.entries.size();
+}
+
 void MetadataCache::makeRoom() {
   // The kernel may go on: of what was told once a drop comes in any case.
   auto lastUse = [](auto& entry) { return entry.lastUse; };
@@ -274,21 +265,18 @@ void MetadataCache::makeRoom() {
   }
   if (names_ < most_) return;
   for (auto ino : oldestKeys(directories_, directories_.size(), lastUse)) {
+    if (directories_.size() == 1) {
+      // If its names fit without its listing, they stay. They would be fetched again at once.
+      update(directories_.at(ino), [](auto& entries) { entries.invalidateListing(); });
+      if (names_ < most_) break;
+    }
     forgetNames(ino);
     if (names_ < most_ - most_ / kEvictedShare) break;
   }
 }
 
 void MetadataCache::keepName(InodeId parent, const std::string& name, InodeId ino) {
-  auto& directory = addDirectory(parent);
-  auto& names = directory.names;
-  names_ -= names.size();
-  if (!ino && directory.whole) {
-    names.erase(name);
-  } else {
-    names[name] = ino;
-  }
-  names_ += names.size();
+  update(addDirectory(parent), [&](auto& entries) { entries.insertName(name, ino); });
 }
 
 void MetadataCache::keepAttributes(schema::Attr::Reader attr) {
@@ -376,52 +364,14 @@ bool MetadataCache::insert(InodeId ino, uint64_t from,
   auto keep = answer.getKeep();
   if (!keep.getName() || !mayKeep(keep, ino)) return false;
   makeRoom();
-  auto& directory = addDirectory(ino);
-  keepListing(directory, from, answer);
-  bool follows = from == kFirstCookie || from <= directory.listedTo;
+  update(addDirectory(ino), [&](auto& entries) { entries.insertPage(from, answer); });
   for (auto entry : answer.getEntries()) {
-    // Of a listing that is not whole a name alone saves nothing.
-    if (follows || entry.hasAttr()) keepName(ino, textOf(entry.getName()), InodeId(entry.getIno()));
-    if (entry.hasAttr() && entry.getKeepAttr() && mayKeep(keep, InodeId(entry.getIno()))) {
-      keepAttributes(entry.getAttr());
-      if (entry.hasRows()) keepRows(entry.getAttr(), entry.getRows(), answer.getView(), ino);
-    }
-    if (follows) directory.listedTo = kj::max(directory.listedTo, entry.getCookie());
+    if (!entry.hasAttr() || !entry.getKeepAttr() || !mayKeep(keep, InodeId(entry.getIno())))
+      continue;
+    keepAttributes(entry.getAttr());
+    if (entry.hasRows()) keepRows(entry.getAttr(), entry.getRows(), answer.getView(), ino);
   }
-  if (!follows) return true;
-  directory.listedTo = kj::max(directory.listedTo, from);
-  if (answer.getAtEnd()) directory.whole = true;
   return true;
-}
-
-void MetadataCache::keepListing(Directory& directory, uint64_t from,
-                                schema::Session::ReaddirResults::Reader answer) {
-  auto& all = directory.listed;
-  auto entries = answer.getEntries();
-  bool isInside = from != kFirstCookie && from >= directory.listedFrom;
-  if (isInside && directory.listedAll) return;
-  if (!isInside || from > directory.listedEnd() || all.size() + entries.size() > kListedMax) {
-    forgetListing(directory);
-    directory.listedFrom = from;
-  }
-  // The kernel continues after the last entry that fitted its buffer, so pages may overlap.
-  auto end = directory.listedEnd();
-  names_ -= all.size();
-  for (auto entry : entries) {
-    if (entry.getCookie() <= end) continue;
-    all.push_back(
-        {textOf(entry.getName()), InodeId(entry.getIno()), entry.getKind(), entry.getCookie()});
-  }
-  names_ += all.size();
-  directory.parent = InodeId(answer.getParent());
-  directory.listedAll = answer.getAtEnd();
-}
-
-void MetadataCache::forgetListing(Directory& directory) {
-  names_ -= directory.listed.size();
-  directory.listed = {};
-  directory.listedFrom = kFirstCookie;
-  directory.listedAll = false;
 }
 
 void MetadataCache::Change::answered(schema::Command::Reader command,
@@ -455,7 +405,7 @@ void MetadataCache::Change::answered(schema::Command::Reader command,
 void MetadataCache::keepMade(schema::Command::Reader command, schema::Attr::Reader made,
                              bool isEmpty) {
   InodeId ino(made.getIno());
-  if (isEmpty) addDirectory(ino).whole = true;
+  if (isEmpty) addDirectory(ino).entries.setCreatedEmpty();
   if (made.getKind() == schema::Kind::SYMLINK)
     insert(ino, textOf(command.getDo().getCreate().getTarget()));
 }
@@ -491,15 +441,7 @@ void MetadataCache::forget(const Touched& what) {
   if (what.name.empty()) return;
   auto found = directories_.find(what.ino.value);
   if (found == directories_.end()) return;
-  auto& directory = found->second;
-  directory.listedTo = 0;
-  names_ -= directory.names.size();
-  if (directory.whole) {
-    directory.names[what.name] = nullptr;
-  } else {
-    directory.names.erase(what.name);
-  }
-  names_ += directory.names.size();
+  update(found->second, [&](auto& entries) { entries.invalidateName(what.name); });
 }
 
 void MetadataCache::forgetAllButXattrs(const Touched& what) {
@@ -546,7 +488,8 @@ void MetadataCache::evictAttributes(InodeId ino) {
 void MetadataCache::forgetInode(uint64_t ino) {
   evictInode(ino);
   auto directory = directories_.find(ino);
-  if (directory != directories_.end()) forgetListing(directory->second);
+  if (directory != directories_.end())
+    update(directory->second, [](auto& entries) { entries.invalidateListing(); });
   kernel_.directoryTimeouts().end(InodeId(ino));
   KJ_IF_MAYBE(leases, leases_) leases->invalidateAttributes(InodeId(ino));
 }
@@ -554,8 +497,7 @@ void MetadataCache::forgetInode(uint64_t ino) {
 void MetadataCache::forgetNames(uint64_t ino) {
   auto directory = directories_.find(ino);
   if (directory == directories_.end()) return;
-  forgetListing(directory->second);
-  names_ -= directory->second.names.size() + 1;
+  names_ -= directory->second.entries.size() + 1;
   directories_.erase(directory);
 }
 

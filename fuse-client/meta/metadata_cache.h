@@ -13,6 +13,7 @@
 #include "common/base/env.h"
 #include "common/posix/touched.h"
 #include "fuse-client/kernel/kernel_cache.h"
+#include "fuse-client/meta/cached_directory.h"
 #include "fuse-client/meta/cached_xattrs.h"
 #include "fuse-client/meta/lease_registry.h"
 
@@ -77,28 +78,15 @@ class MetadataCache {
   // Null also if that is not known.
   bool isEmpty(InodeId directory);
   // False also if that is not known.
-  struct Listed {
-    std::string name;
-    InodeId ino;
-    schema::Kind kind;
-    uint64_t cookie;
-  };
-  struct Listing {
-    InodeId parent;
-    kj::ArrayPtr<const Listed> entries;  // until something is kept or forgotten
-  };
+  using Listed = CachedDirectory::Listed;
+  using Listing = CachedDirectory::Listing;
   kj::Maybe<Listing> listing(InodeId directory, uint64_t from, size_t most);
   // What follows that cookie, as far as it is cached; empty: nothing follows.
   kj::Maybe<Listing> peekListing(InodeId directory, uint64_t from) const;
   // Likewise all of it, but valid or not. Counts no use.
   size_t listedAround(InodeId directory, uint64_t cookie) const;
   // The entries in the cached part of its listing, if that includes the cookie or ends at it; else 0.
-  struct ListedPart {
-    InodeId parent;
-    kj::ArrayPtr<const Listed> entries;  // by cookie; until something is kept or forgotten
-    bool isComplete = false;
-  };
-  ListedPart listedPart(InodeId directory) const;  // valid or not, so only for guesses
+  Listing listedPart(InodeId directory) const;  // valid or not, so only for guesses
   kj::Maybe<const std::string&> target(InodeId link);
   // For ever: it never changes.
 
@@ -159,20 +147,11 @@ class MetadataCache {
   void markPrefetched(InodeId ino);
   uint64_t takePrefetchHits() { return std::exchange(prefetchHits_, 0); }  // first uses of those
 
-  static constexpr uint64_t kFirstCookie = 2;  // below it are `.` and `..`
+  static constexpr uint64_t kFirstCookie = CachedDirectory::kFirstCookie;
 
  private:
   struct Directory {
-    std::unordered_map<std::string, kj::Maybe<InodeId>>
-        names;              // 0: absent; null: not known, though the others are
-    bool whole = false;     // what is not among them is absent
-    uint64_t listedTo = 0;  // all up to that cookie are among them; 0: no listing is under way
-    uint64_t listedFrom = kFirstCookie;
-    std::vector<Listed>
-        listed;  // after that cookie, as they were told; nothing has changed there since
-    bool listedAll = false;  // up to the end
-    uint64_t listedEnd() const { return listed.empty() ? listedFrom : listed.back().cookie; }
-    InodeId parent;
+    CachedDirectory entries;  // changed only through update()
     uint64_t lastUse = 0;
     size_t dropsLeft = 0;  // of single names, before it has to be used again (M1)
   };
@@ -209,9 +188,7 @@ class MetadataCache {
   void forgetInode(uint64_t ino);
   void forgetRows(Inode& inode);
   void forgetNames(uint64_t directory);
-  void forgetListing(Directory& directory);
-  void keepListing(Directory& directory, uint64_t from,
-                   schema::Session::ReaddirResults::Reader answer);
+  template <typename Function> void update(Directory& directory, Function change);
   void keepMade(schema::Command::Reader command, schema::Attr::Reader made, bool isEmpty);
 
   Clock& clock_;

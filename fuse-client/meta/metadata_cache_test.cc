@@ -61,6 +61,24 @@ TEST(MetadataCache, EvictsWhatWasUsedLeastRecently) {
   EXPECT_TRUE(r.cache.attributes(InodeId(500)) == nullptr);
 }
 
+TEST(MetadataCache, ADirectoryKeepsItsNamesIfOnlyItsListingDoesNotFit) {
+  for (uint64_t count : {70, 200}) {
+    Remembering r;
+    r.cache.limit(80);
+    for (uint64_t n = 0; n < count; ++n) {
+      auto page = r.message.initRoot<schema::Session::ReaddirResults>();
+      page.initKeep().setName(true);
+      auto entry = page.initEntries(1)[0];
+      entry.setName(kj::str(n).asBytes());
+      entry.setIno(100 + n);
+      entry.setCookie(MetadataCache::kFirstCookie + n + 1);
+      ASSERT_TRUE(r.cache.insert(kDirectory, MetadataCache::kFirstCookie + n, page.asReader()));
+      ASSERT_LE(r.cache.size(), 82U);
+    }
+    EXPECT_EQ(r.knows("0"), count < 80);
+  }
+}
+
 TEST(MetadataCache, KeepsNoExtendedAttributeThatAChangeHasOvertaken) {
   Remembering r;
   auto put = [](CachedXattrs& to) { to.putValue("user.a", "old"); };
