@@ -3,13 +3,10 @@
 #include "common/base/cold_rule.h"
 #include "common/base/load_limit.h"
 #include "nameserver/session/commands/needs.h"
-
-#include <functional>
+#include "nameserver/session/confined_calls.h"
 
 namespace dfs {
 namespace {
-
-using ConfinedCheck = std::function<Errno(Confinement&)>;
 
 template <typename List, typename Init, typename Keep> void copyIf(List all, Init init, Keep keep) {
   std::vector<unsigned> kept;
@@ -19,15 +16,6 @@ template <typename List, typename Init, typename Keep> void copyIf(List all, Ini
   if (kept.size() == all.size()) return;
   auto list = init(static_cast<unsigned>(kept.size()));
   for (unsigned i = 0; i < list.size(); ++i) list.setWithCaveats(i, all[kept[i]]);
-}
-
-template <typename Results> void setRefusal(Results results, Errno err) {
-  results.setErr(err);
-}
-
-void setRefusal(schema::Session::ApplyResults::Builder results, Errno err) {
-  if (err == Errno::OVERLOADED) return results.setErr(err);
-  results.initOutcome().setErr(err);
 }
 
 Errno unlessReadOnly(Confinement& c) {
@@ -42,7 +30,7 @@ class RestrictedSession final : public schema::Session::Server {
  public:
   RestrictedSession(schema::Session::Client inner, SessionId id,
                     kj::Function<Confinement()> confinement)
-      : inner_(kj::mv(inner)), id_(id), confinement_(kj::mv(confinement)) {}
+      : inner_(inner), id_(id), calls_(kj::mv(inner), kj::mv(confinement)) {}
 
  protected:
   // --- what the session holds already; ClientRecovery checks the claims ---
@@ -52,13 +40,13 @@ class RestrictedSession final : public schema::Session::Server {
     request.setLeases(context.getParams().getLeases());
     request.setLast(context.getParams().getLast());
     request.setLocks(context.getParams().getLocks());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> takeOver(TakeOverContext context) override {
     auto request = inner_.takeOverRequest();
     request.setSessions(context.getParams().getSessions());
     request.setCommands(context.getParams().getCommands());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> renew(RenewContext context) override {
     auto request = inner_.renewRequest();
@@ -67,18 +55,18 @@ class RestrictedSession final : public schema::Session::Server {
       toWire(fromWire(context.getParams().getLoad()), request.initLoad());
     if (context.getParams().hasSharesUsed())
       dfs::toWire(fromWire(context.getParams().getSharesUsed()), request.initSharesUsed());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> granted(GrantedContext context) override {
     auto request = inner_.grantedRequest();
     request.setIno(context.getParams().getIno());
     request.setSequence(context.getParams().getSequence());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> release(ReleaseContext context) override {
     auto request = inner_.releaseRequest();
     request.setLeases(context.getParams().getLeases());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> releasing(ReleasingContext context) override {
     auto request = inner_.releasingRequest();
@@ -86,38 +74,40 @@ class RestrictedSession final : public schema::Session::Server {
     request.setSequence(context.getParams().getSequence());
     request.setWaitsFor(context.getParams().getWaitsFor());
     request.setWaitsForChain(context.getParams().getWaitsForChain());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> unpin(UnpinContext context) override {
     auto request = inner_.unpinRequest();
     request.setInos(context.getParams().getInos());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> cancelLock(CancelLockContext context) override {
     auto request = inner_.cancelLockRequest();
     request.setTicket(context.getParams().getTicket());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> sync(SyncContext context) override {
     auto request = inner_.syncRequest();
     request.setMade(context.getParams().getMade());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
-  kj::Promise<void> end(EndContext context) override { return pass(context, inner_.endRequest()); }
+  kj::Promise<void> end(EndContext context) override {
+    return calls_.pass(context, inner_.endRequest());
+  }
 
   // --- the cluster ---
 
   kj::Promise<void> statfs(StatfsContext context) override {
     InodeId ino(context.getParams().getIno());
     auto request = inner_.statfsRequest();
-    if (confinement_().concerns(ino)) request.setIno(ino.value);
+    if (calls_.confinement().concerns(ino)) request.setIno(ino.value);
     toWire(fromWire(context.getParams().getPolicy()), request.initPolicy());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> view(ViewContext context) override {
     auto request = inner_.viewRequest();
     request.setKnown(context.getParams().getKnown());
-    return pass(context, kj::mv(request)).then([this, context]() mutable {
+    return calls_.pass(context, kj::mv(request)).then([this, context]() mutable {
       auto view = context.getResults().getView();
       bool isLive = false;
       for (auto id : view.getSessions()) isLive |= id == id_.value;
@@ -128,11 +118,11 @@ class RestrictedSession final : public schema::Session::Server {
   kj::Promise<void> allot(AllotContext context) override {
     auto request = inner_.allotRequest();
     request.setBlocks(context.getParams().getBlocks());
-    if (confinement_().mayWriteBehind()) request.setInodes(context.getParams().getInodes());
+    if (calls_.confinement().mayWriteBehind()) request.setInodes(context.getParams().getInodes());
     request.setOnChains(context.getParams().getOnChains());
     toWire(fromWire(context.getParams().getPolicy()), request.initPolicy());
     request.setSmall(context.getParams().getSmall());
-    return change(context, kj::mv(request), unlessReadOnly);
+    return calls_.change(context, kj::mv(request), unlessReadOnly);
   }
 
   // --- queries. LeaseGrants checks the offers of leases (`own`). ---
@@ -140,7 +130,7 @@ class RestrictedSession final : public schema::Session::Server {
   kj::Promise<void> lookup(LookupContext context) override {
     auto params = context.getParams();
     InodeId parent(params.getParent());
-    bool isHidden = confinement_().tree().hides(parent, params.getName());
+    bool isHidden = calls_.confinement().tree().hides(parent, params.getName());
     bool isAboveTop = isHidden && params.getName() == meta::bytesOf("..");
     auto request = inner_.lookupRequest();
     request.setParent(parent.value);
@@ -148,7 +138,7 @@ class RestrictedSession final : public schema::Session::Server {
     request.setSaved(params.getSaved());
     request.setOwn(params.getOwn());
     request.setListBelow(params.getListBelow());  // ListingReplies checks the right to list
-    return query(context, kj::mv(request), [parent, isHidden, isAboveTop](Confinement& c) {
+    return calls_.query(context, kj::mv(request), [parent, isHidden, isAboveTop](Confinement& c) {
       auto err = c.search(parent);
       return err == Errno::OK && isHidden && !isAboveTop ? Errno::NO_ENT : err;
     });
@@ -158,8 +148,8 @@ class RestrictedSession final : public schema::Session::Server {
     auto request = inner_.getattrRequest();
     request.setIno(ino.value);
     request.setTakesReport(context.getParams().getTakesReport());
-    if (below && confinement_().tree().contains(below)) request.setBelow(below.value);
-    return query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
+    if (below && calls_.confinement().tree().contains(below)) request.setBelow(below.value);
+    return calls_.query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
   }
   kj::Promise<void> readdir(ReaddirContext context) override {
     auto params = context.getParams();
@@ -169,11 +159,11 @@ class RestrictedSession final : public schema::Session::Server {
     request.setCookie(params.getCookie());
     // An answer with nothing but a hidden name would give no cookie to go on from.
     request.setEntriesMax(params.getEntriesMax() == 1 ? 2 : params.getEntriesMax());
-    request.setAttrs(params.getAttrs() && confinement_().tree().maySearch(ino));
+    request.setAttrs(params.getAttrs() && calls_.confinement().tree().maySearch(ino));
     request.setAttrsOnlyAtEnd(params.getAttrsOnlyAtEnd());
     request.setOwn(params.getOwn());
     bool hasAttrs = request.getAttrs();
-    return query(
+    return calls_.query(
         context, kj::mv(request),
         [ino, hasAttrs](Confinement& c) { return hasAttrs ? c.list(ino) : c.read(ino); },
         [ino](Confinement& c, auto& answer, auto results) {
@@ -187,18 +177,18 @@ class RestrictedSession final : public schema::Session::Server {
     // ListingReplies checks each directory as it reads it.
     auto params = context.getParams();
     if (params.getTrees().size() > kDirEntriesPerAnswerMax)
-      return refuse(context, [](Confinement&) { return Errno::INVAL; });
+      return calls_.refuse(context, [](Confinement&) { return Errno::INVAL; });
     auto request = inner_.listTreesRequest();
     request.setTrees(params.getTrees());
     request.setOwn(params.getOwn());
     request.setEntriesMax(params.getEntriesMax());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> readlink(ReadlinkContext context) override {
     InodeId ino(context.getParams().getIno());
     auto request = inner_.readlinkRequest();
     request.setIno(ino.value);
-    return query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
+    return calls_.query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
   }
   kj::Promise<void> rows(RowsContext context) override {
     InodeId ino(context.getParams().getIno());
@@ -207,7 +197,7 @@ class RestrictedSession final : public schema::Session::Server {
     request.setFirst(context.getParams().getFirst());
     request.setCount(context.getParams().getCount());
     request.setSaved(context.getParams().getSaved());
-    return query(context, kj::mv(request), [ino](Confinement& c) { return c.read(ino); });
+    return calls_.query(context, kj::mv(request), [ino](Confinement& c) { return c.read(ino); });
   }
   kj::Promise<void> getxattr(GetxattrContext context) override {
     InodeId ino(context.getParams().getIno());
@@ -215,25 +205,25 @@ class RestrictedSession final : public schema::Session::Server {
     auto request = inner_.getxattrRequest();
     request.setIno(ino.value);
     request.setName(name);
-    return query(context, kj::mv(request),
-                 [ino, name](Confinement& c) { return c.readXattr(ino, name); });
+    return calls_.query(context, kj::mv(request),
+                        [ino, name](Confinement& c) { return c.readXattr(ino, name); });
   }
   kj::Promise<void> listxattr(ListxattrContext context) override {
     InodeId ino(context.getParams().getIno());
     auto request = inner_.listxattrRequest();
     request.setIno(ino.value);
-    return query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
+    return calls_.query(context, kj::mv(request), [ino](Confinement& c) { return c.see(ino); });
   }
   kj::Promise<void> testLock(TestLockContext context) override {
     InodeId ino(context.getParams().getLock().getIno());
     auto request = inner_.testLockRequest();
     request.setLock(context.getParams().getLock());
-    return query(context, kj::mv(request), [ino](Confinement& c) { return c.read(ino); });
+    return calls_.query(context, kj::mv(request), [ino](Confinement& c) { return c.read(ino); });
   }
   kj::Promise<void> lastUse(LastUseContext context) override {
     auto params = context.getParams();
     InodeId ino(params.getIno());
-    auto confinement = confinement_();
+    auto confinement = calls_.confinement();
     // A replay asks about its locks also for an inode that it is about to create (D5).
     if (confinement.mayWriteBehind() && !confinement.concerns(ino)) ino = InodeId();
     auto request = inner_.lastUseRequest();
@@ -245,7 +235,7 @@ class RestrictedSession final : public schema::Session::Server {
     for (unsigned i = 0; i < locked.size(); ++i) {
       if (!confinement.concerns(InodeId(locked[i]))) locked.set(i, 0);
     }
-    return query(
+    return calls_.query(
         context, kj::mv(request),
         [ino, isAbsent](Confinement& c) { return isAbsent ? Errno::OK : c.see(ino); },
         [ino](Confinement& c, auto&, auto results) {
@@ -259,7 +249,7 @@ class RestrictedSession final : public schema::Session::Server {
     auto params = context.getParams();
     auto command = params.getCommand();
     auto what = command.getDo();
-    auto confinement = confinement_();
+    auto confinement = calls_.confinement();
     bool isAccess = what.isAccessed() || (what.isSetattr() && what.getSetattr().getAccess());
     if (isAccess && confinement.isReadOnly()) return kj::READY_NOW;
     if (auto err = checkClientCommand(command, id_); err != Errno::OK) {
@@ -272,27 +262,27 @@ class RestrictedSession final : public schema::Session::Server {
     request.setGranted(params.getGranted());
     request.setOwn(params.getOwn());
     confinement.rewrite(request.getCommand());
-    return change(context, kj::mv(request),
-                  [command](Confinement& c) { return c.command(command); });
+    return calls_.change(context, kj::mv(request),
+                         [command](Confinement& c) { return c.command(command); });
   }
   kj::Promise<void> applyInOrder(ApplyInOrderContext context) override {
     // OrderedCommands checks and rewrites each command, as it does for takeOver().
     auto request = inner_.applyInOrderRequest();
     request.setCommands(context.getParams().getCommands());
     request.setKeepTimes(context.getParams().getKeepTimes());
-    return change(context, kj::mv(request), needsWriteBehind);
+    return calls_.change(context, kj::mv(request), needsWriteBehind);
   }
   kj::Promise<void> appliedRequests(AppliedRequestsContext context) override {
     auto request = inner_.appliedRequestsRequest();
     request.setSession(context.getParams().getSession());
-    return change(context, kj::mv(request), needsWriteBehind);
+    return calls_.change(context, kj::mv(request), needsWriteBehind);
   }
   kj::Promise<void> acquire(AcquireContext context) override {
     InodeId ino(context.getParams().getIno());
     auto request = inner_.acquireRequest();
     request.setIno(ino.value);
     request.setRelocates(context.getParams().getRelocates());
-    return change(context, kj::mv(request), [ino](Confinement& c) { return c.lease(ino); });
+    return calls_.change(context, kj::mv(request), [ino](Confinement& c) { return c.lease(ino); });
   }
   kj::Promise<void> lock(LockContext context) override {
     auto params = context.getParams();
@@ -300,7 +290,7 @@ class RestrictedSession final : public schema::Session::Server {
     request.setLock(params.getLock());
     request.setWait(params.getWait());
     request.setTicket(params.getTicket());
-    return change(context, kj::mv(request), [params](Confinement& c) {
+    return calls_.change(context, kj::mv(request), [params](Confinement& c) {
       auto lock = fromWire(params.getLock());
       return lock.ok() ? c.lock(*lock) : lock.err();
     });
@@ -320,17 +310,17 @@ class RestrictedSession final : public schema::Session::Server {
     request.setFirstRow(params.getFirstRow());
     request.setRowCount(params.getRowCount());
     request.setXattrs(params.getXattrs());
-    request.setRoot(confinement_().historyRoot(InodeId(params.getRoot())).value);
+    request.setRoot(calls_.confinement().historyRoot(InodeId(params.getRoot())).value);
     if (params.hasOpener()) {
       request.setOpener(params.getOpener());
-      confinement_().rewrite(request.getOpener());
+      calls_.confinement().rewrite(request.getOpener());
     }
     if (params.getSnapshot() != 0 || params.hasSnapshotName()) {
       request.setSnapshot(params.getSnapshot());
       if (params.hasSnapshotName()) request.setSnapshotName(params.getSnapshotName());
-      return pass(context, kj::mv(request));
+      return calls_.pass(context, kj::mv(request));
     }
-    return query(
+    return calls_.query(
         context, kj::mv(request),
         [directory, isSelf](Confinement& c) {
           return isSelf ? c.see(directory) : c.search(directory);
@@ -355,17 +345,18 @@ class RestrictedSession final : public schema::Session::Server {
     request.setAt(params.getAt());
     request.setCookie(params.getCookie());
     request.setEntriesMax(params.getEntriesMax());
-    request.setRoot(confinement_().historyRoot(InodeId(params.getRoot())).value);
+    request.setRoot(calls_.confinement().historyRoot(InodeId(params.getRoot())).value);
     request.setSnapshot(params.getSnapshot());
-    if (params.getSnapshot() != 0) return pass(context, kj::mv(request));
-    return query(context, kj::mv(request),
-                 [directory](Confinement& c) { return c.list(directory); });
+    if (params.getSnapshot() != 0) return calls_.pass(context, kj::mv(request));
+    return calls_.query(context, kj::mv(request),
+                        [directory](Confinement& c) { return c.list(directory); });
   }
   kj::Promise<void> versions(VersionsContext context) override {
     auto scope = context.getParams().getScope();
     auto request = inner_.versionsRequest();
     setScope(request, scope);
-    return query(context, kj::mv(request), [scope](Confinement& c) { return c.scope(scope); });
+    return calls_.query(context, kj::mv(request),
+                        [scope](Confinement& c) { return c.scope(scope); });
   }
   kj::Promise<void> deleted(DeletedContext context) override {
     auto scope = context.getParams().getScope();
@@ -373,14 +364,15 @@ class RestrictedSession final : public schema::Session::Server {
     setScope(request, scope);
     request.setRecursive(context.getParams().getRecursive());
     request.setCursor(context.getParams().getCursor());
-    return query(context, kj::mv(request), [scope](Confinement& c) { return c.scope(scope); });
+    return calls_.query(context, kj::mv(request),
+                        [scope](Confinement& c) { return c.scope(scope); });
   }
   kj::Promise<void> purge(PurgeContext context) override {
     auto scope = context.getParams().getScope();
     auto request = inner_.purgeRequest();
     setScope(request, scope);
     request.setCursor(context.getParams().getCursor());
-    return change(context, kj::mv(request), [scope](Confinement& c) {
+    return calls_.change(context, kj::mv(request), [scope](Confinement& c) {
       return c.isReadOnly() ? Errno::RO_FS : c.scope(scope);
     });
   }
@@ -389,9 +381,9 @@ class RestrictedSession final : public schema::Session::Server {
     auto request = inner_.keepingRequest();
     request.setDirectory(params.getDirectory());
     request.setCredentials(params.getCredentials());
-    confinement_().rewrite(request.getCredentials());
+    calls_.confinement().rewrite(request.getCredentials());
     if (params.hasSet()) request.setSet(params.getSet());
-    return change(context, kj::mv(request), [params](Confinement& c) {
+    return calls_.change(context, kj::mv(request), [params](Confinement& c) {
       auto err = c.see(InodeId(params.getDirectory()));
       if (err != Errno::OK || !params.hasSet()) return err;
       return c.isReadOnly() ? Errno::RO_FS : c.see(InodeId(params.getSet().getDirectory()));
@@ -405,8 +397,8 @@ class RestrictedSession final : public schema::Session::Server {
     auto request = inner_.usageRequest();
     request.setDirectory(directory.value);
     request.setSettle(context.getParams().getSettle());
-    return query(context, kj::mv(request),
-                 [directory](Confinement& c) { return c.list(directory); });
+    return calls_.query(context, kj::mv(request),
+                        [directory](Confinement& c) { return c.list(directory); });
   }
   kj::Promise<void> quotas(QuotasContext context) override {
     auto request = inner_.quotasRequest();
@@ -420,31 +412,37 @@ class RestrictedSession final : public schema::Session::Server {
     request.setDirectory(directory.value);
     request.setCursor(params.getCursor());
     request.setCredentials(params.getCredentials());
-    confinement_().rewrite(request.getCredentials());
-    return query(context, kj::mv(request),
-                 [directory](Confinement& c) { return c.list(directory); });
+    calls_.confinement().rewrite(request.getCredentials());
+    return calls_.query(context, kj::mv(request),
+                        [directory](Confinement& c) { return c.list(directory); });
   }
 
-  kj::Promise<void> setQuota(SetQuotaContext context) override { return forbid(context); }
+  kj::Promise<void> setQuota(SetQuotaContext context) override { return calls_.forbid(context); }
   kj::Promise<void> setDefaultQuota(SetDefaultQuotaContext context) override {
-    return forbid(context);
+    return calls_.forbid(context);
   }
-  kj::Promise<void> offsite(OffsiteContext context) override { return forbid(context); }
-  kj::Promise<void> changeOffsite(ChangeOffsiteContext context) override { return forbid(context); }
-  kj::Promise<void> loadLimits(LoadLimitsContext context) override { return forbid(context); }
-  kj::Promise<void> setLoadLimit(SetLoadLimitContext context) override { return forbid(context); }
-  kj::Promise<void> settings(SettingsContext context) override { return forbid(context); }
+  kj::Promise<void> offsite(OffsiteContext context) override { return calls_.forbid(context); }
+  kj::Promise<void> changeOffsite(ChangeOffsiteContext context) override {
+    return calls_.forbid(context);
+  }
+  kj::Promise<void> loadLimits(LoadLimitsContext context) override {
+    return calls_.forbid(context);
+  }
+  kj::Promise<void> setLoadLimit(SetLoadLimitContext context) override {
+    return calls_.forbid(context);
+  }
+  kj::Promise<void> settings(SettingsContext context) override { return calls_.forbid(context); }
   kj::Promise<void> reserve(ReserveContext context) override {
     auto params = context.getParams();
     auto request = inner_.reserveRequest();
     // One that lies above the subtree applies to its top too.
-    auto confinement = confinement_();
+    auto confinement = calls_.confinement();
     InodeId quota(params.getQuota());
     request.setQuota(confinement.concerns(quota) ? quota.value : confinement.tree().top().value);
     request.setHeld(params.getHeld());
     request.setNeededBytes(params.getNeededBytes());
     request.setWanted(params.getWanted());
-    return change(context, kj::mv(request), unlessReadOnly);
+    return calls_.change(context, kj::mv(request), unlessReadOnly);
   }
   kj::Promise<void> snapshots(SnapshotsContext context) override {
     auto request = inner_.snapshotsRequest();
@@ -454,21 +452,22 @@ class RestrictedSession final : public schema::Session::Server {
   kj::Promise<void> changeSnapshots(ChangeSnapshotsContext context) override {
     auto request = inner_.changeSnapshotsRequest();
     request.setCredentials(context.getParams().getCredentials());
-    confinement_().rewrite(request.getCredentials());
+    calls_.confinement().rewrite(request.getCredentials());
     request.setChange(context.getParams().getChange());
-    if (confinement_().concerns(InodeId(context.getParams().getRollsBack())))
+    if (calls_.confinement().concerns(InodeId(context.getParams().getRollsBack())))
       request.setRollsBack(context.getParams().getRollsBack());
     if (request.getChange().isPin() || request.getChange().isUnpin())
-      return pass(context, kj::mv(request));  // a read-only machine copies from snapshots too
-    return change(context, kj::mv(request), unlessReadOnly);
+      return calls_.pass(context,
+                         kj::mv(request));  // a read-only machine copies from snapshots too
+    return calls_.change(context, kj::mv(request), unlessReadOnly);
   }
   kj::Promise<void> diff(DiffContext context) override {
     auto request = inner_.diffRequest();
     request.setQuery(context.getParams().getQuery());
-    confinement_().rewrite(request.getQuery().getCredentials());
+    calls_.confinement().rewrite(request.getQuery().getCredentials());
     InodeId directory(request.getQuery().getDirectory());
-    return query(context, kj::mv(request),
-                 [directory](Confinement& c) { return c.search(directory); });
+    return calls_.query(context, kj::mv(request),
+                        [directory](Confinement& c) { return c.search(directory); });
   }
 
   // --- storage policies ---
@@ -477,8 +476,8 @@ class RestrictedSession final : public schema::Session::Server {
     InodeId directory(context.getParams().getDirectory());
     auto request = inner_.nearestPolicyRequest();
     request.setDirectory(directory.value);
-    return query(context, kj::mv(request),
-                 [directory](Confinement& c) { return c.see(directory); });
+    return calls_.query(context, kj::mv(request),
+                        [directory](Confinement& c) { return c.see(directory); });
   }
   kj::Promise<void> policies(PoliciesContext context) override {
     return listBelow(context, inner_.policiesRequest());
@@ -490,12 +489,12 @@ class RestrictedSession final : public schema::Session::Server {
     request.initSet().setDirectory(directory.value);
     if (set.hasPolicy()) toWire(fromWire(set.getPolicy()), request.getSet().initPolicy());
     if (set.hasCold()) toWire(fromWire(set.getCold()), request.getSet().initCold());
-    return query(context, kj::mv(request),
-                 [directory](Confinement& c) { return c.see(directory); });
+    return calls_.query(context, kj::mv(request),
+                        [directory](Confinement& c) { return c.see(directory); });
   }
-  kj::Promise<void> setPolicy(SetPolicyContext context) override { return forbid(context); }
+  kj::Promise<void> setPolicy(SetPolicyContext context) override { return calls_.forbid(context); }
   kj::Promise<void> metadataFormat(MetadataFormatContext context) override {
-    return forbid(context);
+    return calls_.forbid(context);
   }
 
   // --- the change feed. ChangeService leaves out what lies outside. ---
@@ -503,13 +502,13 @@ class RestrictedSession final : public schema::Session::Server {
   kj::Promise<void> changes(ChangesContext context) override {
     auto request = inner_.changesRequest();
     request.setQuery(context.getParams().getQuery());
-    if (request.getQuery().hasUser()) confinement_().rewrite(request.getQuery().getUser());
-    return pass(context, kj::mv(request));
+    if (request.getQuery().hasUser()) calls_.confinement().rewrite(request.getQuery().getUser());
+    return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> watched(WatchedContext context) override {
     auto request = inner_.watchedRequest();
     request.setRoot(context.getParams().getRoot());
-    return pass(context, kj::mv(request));
+    return calls_.pass(context, kj::mv(request));
   }
 
   // --- lost data ---
@@ -521,12 +520,12 @@ class RestrictedSession final : public schema::Session::Server {
     request.setSnapshot(params.getSnapshot());
     request.setFirst(params.getFirst());
     request.setSuspectedOnly(params.getSuspectedOnly());
-    return query(context, kj::mv(request),
-                 [file = InodeId(params.getIno()), snapshot = params.getSnapshot()](
-                     Confinement& c) { return c.readIn(snapshot, file); });
+    return calls_.query(context, kj::mv(request),
+                        [file = InodeId(params.getIno()), snapshot = params.getSnapshot()](
+                            Confinement& c) { return c.readIn(snapshot, file); });
   }
   kj::Promise<void> suspectsLoss(SuspectsLossContext context) override {
-    return pass(context, inner_.suspectsLossRequest());
+    return calls_.pass(context, inner_.suspectsLossRequest());
   }
 
  private:
@@ -537,77 +536,19 @@ class RestrictedSession final : public schema::Session::Server {
     request.setDirectory(directory.value);
     request.setAfter(params.getAfter());
     request.setCredentials(params.getCredentials());
-    confinement_().rewrite(request.getCredentials());
-    return query(context, kj::mv(request),
-                 [directory](Confinement& c) { return c.search(directory); });
-  }
-
-  Errno verdict(const ConfinedCheck& check) {
-    auto confinement = confinement_();
-    return check(confinement);
+    calls_.confinement().rewrite(request.getCredentials());
+    return calls_.query(context, kj::mv(request),
+                        [directory](Confinement& c) { return c.search(directory); });
   }
 
   template <typename Request> void setScope(Request& request, schema::PastScope::Reader scope) {
     request.setScope(scope);
-    confinement_().rewrite(request.getScope());
-  }
-
-  template <typename Context, typename Request>
-  static void copyUnconfirmed(Context context, Request& request) {
-    if constexpr (requires { request.setUnconfirmed(true); })
-      request.setUnconfirmed(context.getParams().getUnconfirmed());
-  }
-
-  template <typename Context, typename Request>
-  kj::Promise<void> pass(Context context, Request request) {
-    copyUnconfirmed(context, request);
-    return request.send().then([context](auto&& answer) mutable { context.setResults(answer); });
-  }
-
-  template <typename Context, typename Request>
-  kj::Promise<void> change(Context context, Request request, ConfinedCheck check) {
-    if (verdict(check) != Errno::OK) return refuse(context, kj::mv(check));
-    return pass(context, kj::mv(request));
-  }
-
-  template <typename Context, typename Request>
-  kj::Promise<void> query(Context context, Request request, ConfinedCheck check) {
-    return query(context, kj::mv(request), kj::mv(check), [](Confinement&, auto&, auto) {});
-  }
-
-  template <typename Context, typename Request, typename Filter>
-  kj::Promise<void> query(Context context, Request request, ConfinedCheck check, Filter filter) {
-    if (verdict(check) != Errno::OK) return refuse(context, kj::mv(check));
-    copyUnconfirmed(context, request);
-    return request.send().then([this, context, check, filter](auto&& answer) mutable {
-      auto confinement = confinement_();
-      if (auto err = check(confinement); err != Errno::OK) return context.getResults().setErr(err);
-      context.setResults(answer);
-      if (answer.getErr() == Errno::OK) filter(confinement, answer, context.getResults());
-    });
-  }
-
-  template <typename Context> kj::Promise<void> refuse(Context context, ConfinedCheck check) {
-    return confirmedRefusal(kj::mv(check)).then([context](Errno err) mutable {
-      setRefusal(context.getResults(), err);
-    });
-  }
-
-  template <typename Context> kj::Promise<void> forbid(Context context) {
-    return refuse(context, [](Confinement&) { return Errno::PERM; });
-  }
-  kj::Promise<Errno> confirmedRefusal(ConfinedCheck check) {
-    // A question about no inode waits and counts like any call, and confirms the leadership (S4).
-    // OVERLOADED makes the client ask again.
-    return inner_.getattrRequest().send().then([this, check = kj::mv(check)](auto&& answer) {
-      auto err = answer.getErr() == Errno::STALE ? verdict(check) : Errno::OK;
-      return err == Errno::OK ? Errno::OVERLOADED : err;
-    });
+    calls_.confinement().rewrite(request.getScope());
   }
 
   schema::Session::Client inner_;
   const SessionId id_;
-  kj::Function<Confinement()> confinement_;
+  ConfinedCalls calls_;
 };
 
 }  // namespace
