@@ -504,6 +504,8 @@ class Multipart(InBucket):
         self.complete("400 BadDigest", "k", upload, etags[:1], headers=whole)
         self.holds("k", b"old")
         self.complete("200", "k", upload, etags[:1], headers={**whole, "x-amz-checksum-crc32": checksum("crc32", b"small")})
+        self.complete("200", "k", upload, etags[:1])
+        self.complete("404 NoSuchUpload", "k", upload, etags)
         self.holds("k", b"small")
 
     def test_completions_race(self):

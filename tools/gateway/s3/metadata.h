@@ -10,7 +10,8 @@
 namespace dfs::gateway::s3 {
 
 inline constexpr const char* kMetadataAttribute = "user.s3.metadata";
-inline constexpr const char* kUploadIdEntry = "upload";  // of the multipart upload that made it
+inline constexpr const char* kCompletionEntry =
+    "upload";  // a hash of the upload and parts that made it
 
 using Metadata = Query;  // by the header's name in lower case
 

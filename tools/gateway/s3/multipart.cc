@@ -145,6 +145,12 @@ Task<void> verifyObject(S3Call& call, OpenFile& file, std::vector<UploadPart>& p
     refuse(400, "BadDigest", "the object does not match its " + nameOf(algorithm));
 }
 
+std::string completionId(const std::string& uploadId, const std::vector<ChosenPart>& chosen) {
+  auto text = uploadId;
+  for (const auto& part : chosen) text += " " + std::to_string(part.number) + "=" + part.etag;
+  return page::escapeHex(sha256(text));
+}
+
 Task<Attr> joinParts(S3Call& call, MultipartUpload upload, std::vector<ChosenPart> chosen) {
   auto& state = call.services.state;
   auto stored = co_await partsOf(state, upload.directory, 0, kPartsMax);
@@ -168,18 +174,17 @@ Task<Attr> joinParts(S3Call& call, MultipartUpload upload, std::vector<ChosenPar
   }
   co_await must(file.sync());  // before the name's turn is taken
   co_await verifyObject(call, file, parts, size);
-  upload.metadata[kUploadIdEntry] = upload.id;
+  upload.metadata[kCompletionEntry] = completionId(upload.id, chosen);
   co_return co_await commitObject(call, file, upload.metadata);
 }
 
-Task<std::optional<Attr>> completedEarlier(S3Call& call) {
+Task<std::optional<Attr>> completedEarlier(S3Call& call, std::string completion) {
   // The reply may have been lost, or a gateway has died before it removed the parts.
   auto found = co_await call.tree.find(pathOf(call.target.names));
   if (found.err() == Errno::IO) refuse(Errno::IO);
   if (!found.ok() || !found->isFile()) co_return std::nullopt;
   auto metadata = co_await metadataOf(call.tree.vfs(), **found);
-  auto id = call.parameter("uploadId");
-  if (id.empty() || metadata[kUploadIdEntry] != id) co_return std::nullopt;
+  if (metadata[kCompletionEntry] != completion) co_return std::nullopt;
   co_await call.services.state.sync();
   co_return **found;
 }
@@ -260,7 +265,7 @@ Task<Response> completeMultipartUpload(S3Call& call) {
   auto chosen = parseChosenParts(document);
   auto turn = co_await turnOfUpload(call, call.parameter("uploadId"));
   auto upload = co_await findOwnUpload(call);
-  auto attr = co_await completedEarlier(call);
+  auto attr = co_await completedEarlier(call, completionId(call.parameter("uploadId"), chosen));
   if (!attr && !upload) refuseMissingUpload();
   if (!attr) attr = co_await joinParts(call, *upload, kj::mv(chosen));
   if (upload) co_await removeMultipartUpload(call.services.state, upload->id);

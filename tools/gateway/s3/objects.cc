@@ -139,7 +139,7 @@ Task<CopySource> openCopySource(S3Call& call) {
   LossCheck losses(call.tree.vfs());
   co_await refuseLostData(losses, *inode);
   source.metadata = co_await metadataOf(call.tree.vfs(), *inode);
-  source.metadata.erase(kUploadIdEntry);
+  source.metadata.erase(kCompletionEntry);
   if (inode.isFile())
     source.metadata.try_emplace("content-type",
                                 call.services.types.of(namesOfKey(address.key).back()));
