@@ -133,6 +133,7 @@ dev() { "$DFS" dev "$1" --root "$ROOT/c" "${@:2}"; }
 M1=$ROOT/c/mount1
 M2=$ROOT/c/mount2
 
+free_port() { python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }
 until_true() { # SECONDS COMMAND...
   local end=$((SECONDS + $1))
   shift

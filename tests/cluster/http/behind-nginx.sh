@@ -3,35 +3,18 @@
 # nginx's default of HTTP/1.0.
 . "$(dirname "$0")/../lib.sh"
 . "$here/lib/http.sh"
-PATH=$PATH:/usr/sbin
-command -v nginx > /dev/null || skip "nginx is not installed"
+. "$here/lib/nginx.sh"
 up --stores 2 --replicas 2 --mounts 1
 make_home
-mkdir "$D/large" "$D/small" "$ROOT/nginx"
+mkdir "$D/large" "$D/small"
 truncate -s 20M "$D"/large/{1..100}
 head -c 3M /dev/urandom > "$D/small/f"
 "$DFS" sync "$M1"
-openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost -addext subjectAltName=IP:127.0.0.1 \
-  -out "$ROOT/http.crt" -keyout "$ROOT/http.key" 2> /dev/null
-export CURL_CA_BUNDLE=$ROOT/http.crt
 
-start() { # SED-SCRIPT: a gateway behind the documented configuration, as edited; sets URL to the proxy's
-  local port
+start() { # SED-SCRIPT
   gateway http --proxy 127.0.0.1
-  port=$(free_port)
-  [ -z "${proxy:-}" ] || kill "$proxy"
-  {
-    echo "daemon off; master_process off; pid $ROOT/nginx/pid; events {} http { access_log off;"
-    printf "%s_temp_path $ROOT/nginx;\n" client_body proxy fastcgi uwsgi scgi
-    # shellcheck disable=SC2016
-    sed -n '/^```nginx$/,/^```$/ { /^```/!p }' "$here/../../docs/http.md" |
-      sed -e "s,listen 443,listen 127.0.0.1:$port,; s,/etc/dfs,$ROOT,; s,http://127.0.0.1:7470,$URL," -e "$1"
-    echo "}"
-  } > "$ROOT/nginx.conf"
-  nginx -e "$ROOT/c/log/nginx.log" -c "$ROOT/nginx.conf" &
-  proxy=$!
-  URL=https://127.0.0.1:$port
-  until_true 30 answers 200 / 2> /dev/null || fail "nginx does not answer"
+  start_nginx "$1"
+  until_true 30 answers 200 / 2> /dev/null || fail "the gateway does not answer"
 }
 breaks_off() { # COMMAND...: while a download runs
   rm -f "$ROOT/part"

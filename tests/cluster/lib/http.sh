@@ -30,4 +30,3 @@ field() { sed -n "s/^$1: \(.*\)\r/\1/Ip" "$ROOT/head"; }
 body_has() { grep -qaF -- "$1" "$ROOT/body" || fail "no '$1' in: $(head -c 1000 "$ROOT/body")"; }
 same() { [ "$1" = "$2" ] || fail "line ${BASH_LINENO[0]}: '$1' is not '$2'"; }
 clients() { STATUS_TOKEN=$(status_token) python3 "$(dirname "${BASH_SOURCE[0]}")/http_clients.py" "$@"; }
-free_port() { python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }

@@ -9,7 +9,6 @@ standby() { on_standby "$DFS" "$@"; }
 standby_dev() { standby dev "$1" --root "$ROOT/standby" "${@:2}" > /dev/null; }
 stop_standby() { [ ! -e "$ROOT/standby/cluster.json" ] || on_standby timeout 60 "$DFS" dev down --root "$ROOT/standby" &> /dev/null; }
 extra_cleanup() { stop_standby; }
-free_port() { python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }
 
 own_disk() { # NAME DIRECTORY: that directory of a cluster that is not up yet will be on a small disk, mounted at $ROOT/NAME
   truncate -s 600M "$ROOT/$1.image"
