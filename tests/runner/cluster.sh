@@ -3,7 +3,7 @@
 known_profiles='default|single|sync|watched|container'
 
 cluster_scripts() { grep -n -m 1 -H '' tests/cluster/{,*/}*.sh | sed -n 's,^tests/cluster/\(.*\)\.sh:1:#!.*,\1,p'; } # no libraries
-scripts_that_read_docs() { cluster_scripts | sed 's,.*,tests/cluster/&.sh,' | xargs grep -l '\.md\b' | sed 's,^tests/cluster/,,; s,\.sh$,,'; }
+scripts_matching() { cluster_scripts | sed 's,.*,tests/cluster/&.sh,' | xargs grep -l -- "$1" | sed 's,^tests/cluster/,,; s,\.sh$,,'; } # REGEX
 table_rows() { grep -v '^#\|^$' tests/cluster/tiers.txt; }
 
 targets_of_scripts() { # SCRIPT...: what must be built for them

@@ -136,8 +136,18 @@ echo >> tests/sim/model.cc
 run 0 release
 called dfs_sim_test 'broken_rules.sh Y1' lint
 not_called 10-both dfs_a_test
-mkdir tests/sim/world
-for shared in a_test.cc tests/cluster/lib.sh tests/sim/world/disk.cc; do
+echo '# http/helper.py' >> tests/cluster/heavy.sh
+run 0 release
+echo >> tests/cluster/http/helper.py
+run 0 release
+called guide http.sh heavy lint
+not_called 10-both dfs_sim_test
+mkdir tests/bench tests/sim/world
+echo >> tests/bench/run.sh
+run 0 release
+called lint
+not_called 10-both http.sh dfs_sim_test
+for shared in a_test.cc tests/cluster/lib.sh tests/cluster/top.py tests/sim/world/disk.cc; do
   echo >> $shared
   run 0 release
   called 10-both dfs_a_test dfs_sim_test on-debian
