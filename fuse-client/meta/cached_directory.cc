@@ -87,7 +87,7 @@ void CachedDirectory::invalidateName(const std::string& name) {
 }
 
 void CachedDirectory::invalidateListing() {
-  listed_ = {};
+  listed_ = std::vector<Listed>();  // frees its array, which no limit would count
   listedFrom_ = kFirstCookie;
   isListedToEnd_ = false;
 }
