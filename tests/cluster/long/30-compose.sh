@@ -91,9 +91,11 @@ say "the image also serves S3"
 pair=$(client 'dfs token create 1000:1000 --path /web --s3 --json' | jq -er '.accessKey + ":" + .secretKey')
 quietly podman exec -d dfs_gateway_1 dfs-container s3
 eventually podman exec dfs_gateway_1 dfs-container ready 7471
-ends_with 0 200 nsenter -n -t "$(podman inspect -f '{{.State.Pid}}' dfs_gateway_1)" curl --noproxy '*' -sS -m 60 -w '%{http_code}' -X PUT \
+gateway_pid=$(podman inspect -f '{{.State.Pid}}' dfs_gateway_1)
+ends_with 0 200 nsenter -n -t "$gateway_pid" curl --noproxy '*' -sS -m 60 -w '%{http_code}' -X PUT \
   --aws-sigv4 aws:amz:us-east-1:s3 -u "$pair" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' http://127.0.0.1:7471/bucket
 client 'test -d web/bucket'
+pkill --ns "$gateway_pid" --nslist pid --exact dfs-s3 # the container's end would kill it, and leave its session behind
 
 say "a store is killed, and replaced by a container with another address"
 old=$(address_of dfs_store2_1)
