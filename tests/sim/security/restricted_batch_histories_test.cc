@@ -137,7 +137,11 @@ TEST(RestrictedBatches, A22AnEvictionRightAfterALongOutageDropsNoChange) {
     c.pass(70'000);  // longer than a command may be backdated
 
     c.unisolate(c.clientName(1));
-    ASSERT_TRUE(c.passUntil([&]() { return c.member(0)->queries().getattr(ino).ok(); }, 30'000));
+    // In steps below a round trip, or a second batch would get through too.
+    for (int steps = 0; !c.member(0)->queries().getattr(ino).ok(); ++steps) {
+      ASSERT_LT(steps, 300'000);
+      c.world.time.timer.afterDelay(100 * kj::MICROSECONDS).wait(c.world.scope);
+    }
     c.isolate(c.clientName(1));
     ASSERT_TRUE(c.get(c.vfs(0).getattr(directory)).ok());
     c.pass(15'000);

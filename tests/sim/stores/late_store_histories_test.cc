@@ -119,7 +119,7 @@ struct LateStoreHistory : History {
 
 using Texts = std::multiset<std::string>;
 
-TEST(LateStores, AChainWaitsForASecondMemberAndTakesItsSyncedWrite) {
+TEST(LateStores, C17AChainWaitsForASecondMemberAndTakesItsSyncedWrite) {
   for (uint32_t stores : {2, 3}) {
     LateStoreHistory c(stores);
     c.losePowerAfter([&]() { c.overwrite("ledger", "new!"); });
