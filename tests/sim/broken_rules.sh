@@ -1,7 +1,7 @@
 #!/bin/bash
 # Breaks rules of the protocol, one at a time, and checks that the simulator notices: tests/sim/broken_rules.sh [RULE...]
 #
-# Each gets the histories that are named after it, those of healing and groups or of cold data, then SEEDS=N seeds of each kind (300).
+# Each gets the histories that are named after it, those of healing and groups, cold data or the change feed, then SEEDS=N seeds of each kind (300).
 # Ends with 1 if a broken rule was not noticed. --list prints the rules, and --check only looks whether the texts to replace are there.
 # A copy of the sources is built once, with all the faults in it; DFS_BROKEN_RULE selects the one that is active.
 set -uo pipefail
@@ -127,6 +127,7 @@ first_failure() { # RULE FILTER: prints the seed or the test that fails, if any
 noticed_by() { # RULE
   local first related='HealingHistories.*:GroupHistories.*:ShutdownHistories.*'
   [[ $1 != Z* ]] || related='StripeHistories.*'
+  [[ $1 != I* ]] || related='Simulator.Changes*'
   first_failure "$1" "*.${1%%-*}*" | grep . && return
   first_failure "$1" "$related" | grep . && return
   DFS_SIM_SEEDS=${SEEDS:-300} first_failure "$1" 'Simulator.Pages*' | grep . && return # these are fast
