@@ -15,6 +15,7 @@ for part in usr/. bin sbin lib; do
 done
 truncate -s 1G "$d"/disk-{b,c,d}
 rm -r "$d/etc/dfs"
+echo '/data/srv /srv none bind' > "$d/etc/fstab" # the root is in memory, and the mount points must stay immutable across a reboot
 give_address
 printf '[Manager]\nDefaultDeviceTimeoutSec=10min\nDefaultTimeoutStartSec=10min\n' > "$d/etc/systemd/system.conf" # emulated udev is slow
 
