@@ -1,6 +1,6 @@
 #!/bin/bash
 # A secure group made by release 05f85fe, or by the build in $DFS_OLD_BUILD, with snapshots and a mirror on a cluster of that release, is
-# upgraded under untar, git, SQLite and fio, and its mounts are replaced in use. The first cold rule finalizes the upgrade, and the old data
+# upgraded under untar, git, SQLite and fio, and its mounts are replaced in use. The first cold rule raises the format, and the old data
 # is encoded. No program sees an error. After each step the snapshots are unchanged and the mirror follows.
 . "$(dirname "$0")/../lib.sh"
 . "$here/long/upgrade_steps.sh"
@@ -22,11 +22,13 @@ nothing_is_lost one-remounted
 equal "$(upgrade_status '.format, (.olderMounts | length)' | paste -sd ' ')" "$old_format 1"
 
 policy set "$M1" --cold 2+1 --after 0 --yes
-equal "$(upgrade_status '.format == ([.daemons[].format] | max)')" true
+equal "$(upgrade_status .format)" 16 # only an explicit finalize goes further
 await_code 2+1 "$M1"/kept/{a,b,c,d}
 nothing_is_lost cold
 in_both "$M2/kept" kept edit_files
 "$DFS" remount "$M2"
 nothing_is_lost both-remounted
 equal "$(upgrade_status '.olderMounts | length')" 0
+ask upgrade finalize --yes
+equal "$(upgrade_status '.format == ([.daemons[].format] | max)')" true
 finish_upgrade
