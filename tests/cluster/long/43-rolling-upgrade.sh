@@ -32,6 +32,9 @@ as_old take_snapshot first
 as_old snapshot schedule "$M1/work" --every 1m --keep 3
 as_old mount_restricted /kept
 mounts=("$M1" "$M2")
+# This release has no remount socket. One that another test's newer mount left under the same device number would make `dfs` take the old
+# mount for a crashed one. A machine that is being upgraded has run no newer mount.
+for mount in "${mounts[@]}" "$ROOT/restricted"; do rm -f "/run/dfs/mounts/$(stat -c %d "$mount").remount"; done
 equal "$(upgrade_status .format)" 7
 start_workloads "$M1/work" "$M2/work"
 
