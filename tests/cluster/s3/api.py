@@ -503,9 +503,12 @@ class Multipart(InBucket):
         whole = {"x-amz-checksum-type": "FULL_OBJECT", "x-amz-checksum-crc32": checksum("crc32", b"other")}
         self.complete("400 BadDigest", "k", upload, etags[:1], headers=whole)
         self.holds("k", b"old")
-        self.complete("200", "k", upload, etags[:1], headers={**whole, "x-amz-checksum-crc32": checksum("crc32", b"small")})
-        self.complete("200", "k", upload, etags[:1])
-        self.complete("404 NoSuchUpload", "k", upload, etags)
+        right = {**whole, "x-amz-checksum-crc32": checksum("crc32", b"small")}
+        for _ in range(2):
+            self.complete("200", "k", upload, etags[:1], headers=right)
+        self.complete("404 NoSuchUpload", "k", upload, etags, headers=right)
+        for other in whole, {**right, "x-amz-mp-object-size": "4"}:
+            self.complete("404 NoSuchUpload", "k", upload, etags[:1], headers=other)
         self.holds("k", b"small")
 
     def test_completions_race(self):

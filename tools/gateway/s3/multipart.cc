@@ -145,9 +145,19 @@ Task<void> verifyObject(S3Call& call, OpenFile& file, std::vector<UploadPart>& p
     refuse(400, "BadDigest", "the object does not match its " + nameOf(algorithm));
 }
 
-std::string completionId(const std::string& uploadId, const std::vector<ChosenPart>& chosen) {
-  auto text = uploadId;
-  for (const auto& part : chosen) text += " " + std::to_string(part.number) + "=" + part.etag;
+std::string completionId(const S3Call& call, const std::vector<ChosenPart>& chosen) {
+  // It covers all that joinParts() verifies, because a repeated completion is not verified again.
+  auto text = call.parameter("uploadId");
+  auto cover = [&text](Algorithm algorithm, const std::string& value) {
+    text += " " + nameOf(algorithm) + "=" + value;
+  };
+  if (auto claimed = checksumIn(call.request.fields)) cover(claimed->algorithm, claimed->value);
+  for (const auto* name : {"x-amz-checksum-type", "x-amz-mp-object-size"})
+    text.append(" ").append(call.field(name));
+  for (const auto& part : chosen) {
+    text += " " + std::to_string(part.number) + "=" + part.etag;
+    for (const auto& [algorithm, value] : part.checksums) cover(algorithm, value);
+  }
   return page::escapeHex(sha256(text));
 }
 
@@ -174,7 +184,7 @@ Task<Attr> joinParts(S3Call& call, MultipartUpload upload, std::vector<ChosenPar
   }
   co_await must(file.sync());  // before the name's turn is taken
   co_await verifyObject(call, file, parts, size);
-  upload.metadata[kCompletionEntry] = completionId(upload.id, chosen);
+  upload.metadata[kCompletionEntry] = completionId(call, chosen);
   co_return co_await commitObject(call, file, upload.metadata);
 }
 
@@ -265,7 +275,7 @@ Task<Response> completeMultipartUpload(S3Call& call) {
   auto chosen = parseChosenParts(document);
   auto turn = co_await turnOfUpload(call, call.parameter("uploadId"));
   auto upload = co_await findOwnUpload(call);
-  auto attr = co_await completedEarlier(call, completionId(call.parameter("uploadId"), chosen));
+  auto attr = co_await completedEarlier(call, completionId(call, chosen));
   if (!attr && !upload) refuseMissingUpload();
   if (!attr) attr = co_await joinParts(call, *upload, kj::mv(chosen));
   if (upload) co_await removeMultipartUpload(call.services.state, upload->id);
