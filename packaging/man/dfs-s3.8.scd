@@ -24,9 +24,9 @@ An upload is atomic, and is on disk on every replica when it is acknowledged. It
 and ACL. This requires write permission on both the file and its directory.
 
 Key pairs and unfinished uploads are stored in the cluster's directory /.dfs, which only root can enter. The secrets lie there in clear.
+Any number of gateways can run behind a load balancer, without sticky sessions. SIGTERM gives requests in progress 20 seconds to finish.
 
 *dfs-s3* is a symbolic link to *dfs-http*(8), which serves S3 when the name by which it is called begins with "dfs-s3".
-Any number of gateways can run behind a load balancer, without sticky sessions. SIGTERM gives requests in progress 20 seconds to finish.
 
 # OPTIONS
 
