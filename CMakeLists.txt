@@ -1,30 +1,22 @@
-cmake_minimum_required(VERSION 3.25)
+# Written for CMake 4.4. The lower bound is Debian 12's own version, so that a fresh installation can build DFS.
+cmake_minimum_required(VERSION 3.25...4.4)
 
-# g++ 12 silently miscompiles common forms of co_await and g++ 14 dies on them, so the compiler is clang:
-# 14 on Debian 12, 19 on Debian 13.
-if(NOT DEFINED CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
-  find_program(DFS_CLANGXX NAMES clang++-14 clang++-19 clang++ NO_CACHE)
-  if(DFS_CLANGXX)
-    set(CMAKE_CXX_COMPILER ${DFS_CLANGXX})
-  endif()
-endif()
-if(NOT DEFINED CMAKE_C_COMPILER AND NOT DEFINED ENV{CC})
-  find_program(DFS_CLANG NAMES clang-14 clang-19 clang NO_CACHE)
-  if(DFS_CLANG)
-    set(CMAKE_C_COMPILER ${DFS_CLANG})
-  endif()
-endif()
-
+include(packaging/cmake/choose_compiler.cmake)
 project(dfs VERSION 0.12.0 LANGUAGES C CXX)
 
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  message(FATAL_ERROR "DFS is built with clang: g++ compiles C++20 coroutines wrongly (12) or not at all (14). "
-                      "Install clang (packaging/install-deps.sh does) or set CXX=clang++.")
+# g++ 12 silently miscompiles common forms of co_await, and g++ 14 crashes on them.
+if(NOT (CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND
+   NOT (CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
+  message(FATAL_ERROR "DFS needs GCC 16 or Clang 22, or later, and found ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. "
+                      "Run packaging/install-deps.sh or set CXX, and remove ${CMAKE_BINARY_DIR}.")
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # there are none, and scanning rules out unity builds
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)

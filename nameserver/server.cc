@@ -93,7 +93,8 @@ Task<void> NameServer::run() {
   // The pause is for a disk that damages whatever is written to it.
   for (Backoff backoff(env_, 100, 10'000);;) {
     auto failure = co_await attempt(kj::Promise<void>(serve()));
-    co_await closeForRefill(kj::mv(KJ_ASSERT_NONNULL(failure)));
+    auto& cause = KJ_ASSERT_NONNULL(failure);
+    co_await closeForRefill(kj::mv(cause));
     co_await backoff.wait();
   }
 }

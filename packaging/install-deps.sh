@@ -6,27 +6,33 @@
 set -euo pipefail
 
 to_build=(
-  clang lld cmake ninja-build pkg-config make libc6-dev
+  lld cmake ninja-build pkg-config make libc6-dev
   capnproto libcapnp-dev libfuse3-dev liblmdb-dev libxxhash-dev libspdlog-dev libmicrohttpd-dev libjemalloc-dev
   libarchive-dev nettle-dev zlib1g-dev libexpat1-dev libgnutls28-dev libmount-dev libunistring-dev scdoc
   libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libraft-dev libisal-dev
 )
+# As in cmake/choose_compiler.cmake. Debian 12 and 13 have no GCC 16 of their own.
+has_recent_gcc() { [ "$(g++ -dumpversion 2> /dev/null | cut -d . -f 1)" -ge 16 ] 2> /dev/null || command -v g++-16 > /dev/null; }
+compiler=()
+has_recent_gcc || compiler=(clang-22 libclang-rt-22-dev)
 packages=(
-  "${to_build[@]}"
+  "${compiler[@]}" "${to_build[@]}"
   # to run
   fuse3 media-types
   # for the tests that come with a build
-  libgtest-dev libclang-rt-dev git rsync sqlite3 jq tar attr acl strace libcap2-bin python3 procps e2fsprogs mount util-linux iproute2 curl
+  libgtest-dev git rsync sqlite3 jq tar attr acl strace libcap2-bin python3 procps e2fsprogs mount util-linux iproute2 curl
 )
 for_csi=(libgrpc++-dev libprotobuf-dev protobuf-compiler)
 case ${1:-} in
   "") ;;
   --csi) packages+=("${for_csi[@]}") ;;
   --archive) packages+=(patchelf) ;;
-  --package) packages=("${to_build[@]}" build-essential debhelper) ;;
+  --package) packages=("${to_build[@]}" clang-22 build-essential debhelper) ;;
   --tests | --long)
-    packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs xfsprogs zstd clang-tidy flake8 mypy shellcheck)
-    packages+=(ccache libclang-dev llvm-dev) # for the dev preset, and for the plugin of tests/lint.sh
+    packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs xfsprogs zstd flake8 mypy shellcheck)
+    packages+=(ccache clang-22 libclang-rt-22-dev)        # for the presets other than release
+    packages+=(clang-tidy-22 libclang-22-dev llvm-22-dev) # for tests/lint.sh and its plugin
+    packages+=(clang)                                     # compiles on mounts, and builds earlier releases
     packages+=(litmus davfs2 rclone haproxy nginx-light openssl bash-completion zsh fish patchelf restic openssh-server openssh-client)
     if [ "$1" = --long ] || ! command -v busybox > /dev/null; then packages+=(busybox-static); fi # it replaces the package busybox
     packages+=(python3-kubernetes python3-yaml "${for_csi[@]}" python3-grpcio python3-protobuf)

@@ -10,6 +10,7 @@ target_compile_options(dfs_schema PRIVATE -w)
 target_link_libraries(dfs_schema PUBLIC PkgConfig::CAPNP_RPC)
 # All other targets reuse these. Only `dfs mirror` needs its stream, and only name servers their comparison.
 list(FILTER generated_headers EXCLUDE REGEX "(mirror|group_check).capnp.h$")
+target_precompile_headers(dfs_schema PRIVATE ${DFS_PRELUDE})
 target_precompile_headers(dfs_schema PRIVATE <algorithm> <cstring> <deque> <filesystem> <fstream> <functional> <map> <memory> <optional> <set>
                           <sstream> <string> <vector> <kj/async-io.h> <kj/debug.h> <capnp/message.h> <capnp/rpc.h> <capnp/rpc-twoparty.h>
                           <capnp/serialize.h> <nlohmann/json.hpp> <list> <unordered_map> ${generated_headers})

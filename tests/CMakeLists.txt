@@ -10,7 +10,7 @@ set(libraries_first LINKER:--whole-archive $<TARGET_FILE:dfs_sim> LINKER:--no-wh
 get_target_property(pending dfs_sim LINK_LIBRARIES)
 while(pending)
   list(POP_FRONT pending library)
-  if(library MATCHES "^dfs_" AND NOT library STREQUAL dfs_system_headers)
+  if(library MATCHES "^dfs_" AND NOT library STREQUAL dfs_prelude)
     list(APPEND libraries_first $<TARGET_FILE:${library}>)
     get_target_property(dependencies ${library} LINK_LIBRARIES)
     list(APPEND pending ${dependencies})
@@ -53,7 +53,7 @@ file(GLOB posix_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/posix/*_test
 add_executable(dfs_posix_tests EXCLUDE_FROM_ALL posix/place.cc ${posix_tests})
 target_include_directories(dfs_posix_tests PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_options(dfs_posix_tests PRIVATE -O0) # their time goes into the file system
-target_precompile_headers(dfs_posix_tests PRIVATE posix/place.h)
+target_precompile_headers(dfs_posix_tests PRIVATE ${DFS_PRELUDE} posix/place.h)
 set_target_properties(dfs_posix_tests PROPERTIES UNITY_BUILD OFF) # their helpers have the same names
 target_link_libraries(dfs_posix_tests PRIVATE GTest::gtest GTest::gtest_main Threads::Threads)
 

@@ -15,6 +15,10 @@ bootstrap() { # SUITE: makes $CHROOTS/SUITE-base, a minimal system that is only 
   rm -rf --one-file-system "$base.new"
   mkdir -p "$base.new"
   unshare --mount debootstrap --variant=minbase "$1" "$base.new" ${mirror:+"$mirror"}
+  # As a fresh installation has it. Debian 12's clang-22 is only there.
+  # shellcheck disable=SC2016
+  apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian-Security' |
+    sed -n "1s/.*/deb & $1-security main/p" >> "$base.new/etc/apt/sources.list"
   echo force-unsafe-io > "$base.new/etc/dpkg/dpkg.cfg.d/unsafe-io"
   mv "$base.new" "$base"
 }

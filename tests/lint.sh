@@ -49,7 +49,7 @@ done
 
 tidy() { # FILE...: as one source, for nearly all the time goes into the libraries' headers; in halves where their own names collide
   local others=("${@:2}") said
-  said=$(clang-tidy --quiet "--load=$plugin" -p "$build" --header-filter=. "--line-filter=[${lines#,}]" \
+  said=$(clang-tidy-22 --quiet "--load=$plugin" -p "$build" --header-filter=. "--line-filter=[${lines#,}]" \
     --extra-arg=-I/usr/include/fuse3 "--extra-arg=-isystem$llvm/include" --extra-arg=-Wno-everything --extra-arg=-Wreserved-identifier \
     "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
   if [ $# -gt 1 ] && [[ $said == *clang-diagnostic-error* ]]; then
@@ -77,12 +77,13 @@ check_scripts() { # Against lib.sh without its functions, which shellcheck would
 
 prepare_tidy() { # A compile command for each file, the generated and precompiled headers, and the plugin
   local source=tests/lint/tidy_scope.cc
-  cmake -S . -B "$build" -G Ninja -DDFS_CSI=ON -DCMAKE_UNITY_BUILD=OFF > /dev/null || return
+  llvm=$(realpath "$(dirname "$(realpath "$(command -v clang-tidy-22)")")/..")
+  # Not by their links in /usr/bin: clang-tidy looks for the compiler's configuration file beside that name.
+  CC=$llvm/bin/clang CXX=$llvm/bin/clang++ cmake -S . -B "$build" -G Ninja -DDFS_CSI=ON -DCMAKE_UNITY_BUILD=OFF > /dev/null || return
   ninja -C "$build" generated/tools/csi/csi.pb.h \
     {rpc-schema/CMakeFiles/dfs_{schema,unoptimised_headers},tests/CMakeFiles/dfs_posix_tests}.dir/cmake_pch.hxx.pch > "$build.log" 2>&1 || { tail -n 20 "$build.log"; return 1; }
-  llvm=$(dirname "$(realpath "$(command -v clang-tidy)")")/..
-  plugin=$build/tidy_scope-$(cat "$source" <(clang-tidy --version) | cksum | cut -d ' ' -f 1).so
-  [ -e "$plugin" ] || "$llvm/bin/clang++" -std=c++17 -shared -fPIC -isystem "$llvm/include" "$source" -o "$plugin"
+  plugin=$build/tidy_scope-$(cat "$source" <(clang-tidy-22 --version) | cksum | cut -d ' ' -f 1).so
+  [ -e "$plugin" ] || "$llvm/bin/clang++" -std=c++23 -shared -fPIC -isystem "$llvm/include" "$source" -o "$plugin"
 }
 
 bad=0

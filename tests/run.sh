@@ -113,10 +113,9 @@ run_simulator() {
 
 run_threads() {
   built tsan dfs_common_test dfs_fuse_tests_test || return
-  # Without address randomisation: newer kernels use more of it than clang 14's runtime allows.
-  part='unit tests' check "tsan dfs_common_test" timeout 600 setarch -R build/tsan/common/dfs_common_test --gtest_brief=1 --gtest_repeat=10 \
+  part='unit tests' check "tsan dfs_common_test" timeout 600 build/tsan/common/dfs_common_test --gtest_brief=1 --gtest_repeat=10 \
     '--gtest_filter=*BulkTransfers.*:WorkerPool*'
-  part='unit tests' check "tsan dfs_fuse_tests_test" timeout 600 setarch -R build/tsan/tests/dfs_fuse_tests_test --gtest_brief=1 \
+  part='unit tests' check "tsan dfs_fuse_tests_test" timeout 600 build/tsan/tests/dfs_fuse_tests_test --gtest_brief=1 \
     --gtest_repeat=10 '--gtest_filter=MountThreads.*'
 }
 
@@ -184,6 +183,7 @@ run_release() { # [--restart]
   cluster_tests long every
   COHERENCE_ROUNDS=1000 clusters_beside compute_for_release ci,full,workloads every
   run_threads
+  built asan-gcc dfs_tests && unit_tests asan-gcc # for what GCC makes of coroutines
   fuzz_targets 600
   prerequisite "no file has changed during the run" test "$(fingerprint ! -name '*.md')" = "$sources" || rm "$passed_before"
   prerequisite "no document has changed during the run" test "$(fingerprint -name '*.md')" = "$docs"

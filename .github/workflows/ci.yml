@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # tests/lint.sh finds the new files in the history
           persist-credentials: false
@@ -26,8 +26,6 @@ jobs:
       - name: Prepare the runner
         run: |
           sudo modprobe -a fuse loop overlay veth bridge
-          # Clang 14's sanitizers crash with more address randomization.
-          sudo sysctl vm.mmap_rnd_bits=28
           # Test clusters refuse snapshots on a disk that is 90 % full.
           sudo rm -rf /usr/local/lib/android /usr/share/dotnet
           sudo install -d -m 1777 /mnt/dfs-tmp
@@ -48,7 +46,7 @@ jobs:
         if: failure()
         run: sudo tar -czf logs.tar.gz -C /mnt/dfs-tmp --ignore-failed-read logs
 
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: logs

@@ -16,8 +16,7 @@
 // cleanup paths, and optimising them dominates the build.
 //
 // With task.cc the only file that uses kj::_, the inside of KJ. Cap'n Proto 0.9 (Debian 12) knows no coroutines;
-// 1.x knows them, but Debian 13 builds its library without, and g++ dies on kj::Promise as the
-// return type of a coroutine. So both get this type.
+// 1.x knows them, but Debian 13 builds its library without. So both get this type.
 
 #include <capnp/common.h>
 #include <kj/async.h>

@@ -223,7 +223,7 @@ TEST_P(BulkTransfers, CallsAndEitherEndMayGoWhileThreadsWork) {
       auto request = store.writeRequest();
       request.initUpdate().setBlock(i);
       shareData(request.getUpdate(), numberedBytes(1 << 20, i));
-      (void)request.send();  // cancelled at once
+      std::ignore = request.send();  // cancelled at once
       reads.add(store.readRequest().send().ignoreResult());
     }
     reads[round % 3].wait(scope);

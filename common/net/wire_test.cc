@@ -189,7 +189,7 @@ TEST(Wire, ALargeMessageComesBehindSmallOnesThoughTheListOfItsPartsIsGone) {
   Tape::Side side;
   auto stream = newFramedStream(kj::heap<Tape>(side));
   auto large = kj::heapArray<capnp::word>(4096);
-  memset(large.begin(), 7, large.asBytes().size());
+  memset(large.asBytes().begin(), 7, large.asBytes().size());
   auto write = [&](kj::ArrayPtr<const capnp::word> part) {
     std::vector<kj::ArrayPtr<const capnp::word>> parts{part};
     auto written = stream->writeMessage(nullptr, kj::arrayPtr(parts.data(), parts.size()));

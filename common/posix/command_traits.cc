@@ -87,8 +87,8 @@ std::vector<InodeId> CommandTraits::changed() const {
   return all;
 }
 
-#pragma clang diagnostic push
-#pragma clang diagnostic error "-Wswitch"  // also in a build that allows warnings
+#pragma GCC diagnostic push
+#pragma GCC diagnostic error "-Wswitch"  // also in a build that allows warnings
 CommandTraits traitsOf(schema::Command::Do::Reader what) {
   using Do = schema::Command::Do;
   switch (what.which()) {  // no default
@@ -148,6 +148,6 @@ CommandTraits traitsOf(schema::Command::Do::Reader what) {
   }
   return {};
 }
-#pragma clang diagnostic pop
+#pragma GCC diagnostic pop
 
 }  // namespace dfs

@@ -8,6 +8,7 @@ std::vector<Touched> touchedBy(schema::Command::Do::Reader what,
                                kj::FunctionParam<InodeId(InodeId, capnp::Data::Reader)> find) {
   auto traits = traitsOf(what);
   std::vector<Touched> all;
+  all.reserve(all.size() + traits.accessed.size());
   for (auto ino : traits.accessed) all.push_back({ino, "", false});
   if (traits.source) all.push_back({traits.source->ino, "", false});
   if (traits.inode) all.push_back({*traits.inode, "", false});

@@ -4,6 +4,10 @@
 #include <iomanip>
 #include <iostream>
 
+#ifdef __clang__
 #pragma clang optimize off
 #include <CLI/CLI.hpp>
 #pragma clang optimize on
+#else
+#include <CLI/CLI.hpp>
+#endif

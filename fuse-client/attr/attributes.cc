@@ -64,8 +64,9 @@ Task<Outcome<Attr>> Attributes::get(InodeId ino, AttrPurpose purpose, int32_t ti
     if (purpose == AttrPurpose::READ && file.get() != nullptr && file->cachedAttr() != nullptr &&
         session_.leaseValid()) {
       // Before each read(2) the kernel wants to know where the file ends.
-      auto told = co_await deliver(KJ_ASSERT_NONNULL(file->cachedAttr()),
-                                   file->kernel().cache().version, files_.ticket(), purpose, tid);
+      auto cached = KJ_ASSERT_NONNULL(file->cachedAttr());
+      auto told = co_await deliver(kj::mv(cached), file->kernel().cache().version, files_.ticket(),
+                                   purpose, tid);
       if (told.ok() && session_.leaseValid()) {
         accesses_.seen(*told);
         co_return kj::mv(told);

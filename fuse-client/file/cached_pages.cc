@@ -113,8 +113,10 @@ Task<void> CachedPages::invalidate(uint64_t from, uint64_t end, uint64_t lockedF
   bool reachesEnd = end >= state_.end;
   auto middle = std::clamp(pageStart(lockedFrom), from, end);
   co_await invalidateExcept(from, middle, {});
-  if (middle < end)
-    co_await KJ_ASSERT_NONNULL(side_.caches).dropUnlockedPages(ino_, middle, end - middle);
+  if (middle < end) {
+    auto& caches = KJ_ASSERT_NONNULL(side_.caches);
+    co_await caches.dropUnlockedPages(ino_, middle, end - middle);
+  }
   if (reachesEnd && end - middle <= kernelPageBytes())
     state_.end = std::min(state_.end, std::max(from, watch.end_));
 }

@@ -68,9 +68,9 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
       .then([this, old, bytes, own = kj::mv(part),
              file = kj::addRef(open->file)](Result&& result) mutable -> Result {
         if (result.ok()) openFiles_.noteWritten(*file);
-        auto part = kj::mv(own);  // ends before the kernel has its answer
+        auto ending = kj::mv(own);  // ends before the kernel has its answer
         if (old && result.err() == Errno::STALE) return Errno::IO;  // S3
-        if (part.get() != nullptr && result.ok() && *result == bytes) part->succeeded();
+        if (ending.get() != nullptr && result.ok() && *result == bytes) ending->succeeded();
         return kj::mv(result);
       });
 }

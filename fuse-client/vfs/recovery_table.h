@@ -94,7 +94,7 @@ class RecoveryRecords {
   std::vector<uint64_t> keys(RecordKind kind) const;  // ascending
   uint32_t count(RecordKind kind) const { return of(kind).size(); }
   bool has(RecordKind kind, uint64_t key) const { return of(kind).contains(key); }
-  template <typename T> typename T::Reader get(RecordKind kind, uint64_t key = 0) const {
+  template <typename T> T::Reader get(RecordKind kind, uint64_t key = 0) const {
     // Default values if there is none.
     auto found = of(kind).find(key);
     if (found == of(kind).end()) return {};

@@ -168,7 +168,8 @@ Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockU
     auto expected = co_await expectedSpace(leased.policy());
     auto pauseMs = spaceWait.pauseMs(expected);
     if (pauseMs == nullptr) co_return err;
-    co_await env_.clock.timer().afterDelay(KJ_ASSERT_NONNULL(pauseMs) * kj::MILLISECONDS);
+    auto pause = KJ_ASSERT_NONNULL(pauseMs) * kj::MILLISECONDS;
+    co_await env_.clock.timer().afterDelay(pause);
   }
 }
 

@@ -158,8 +158,8 @@ class RegistrationServer final : public schema::Registration::Server {
       context.getResults().setErr(refusal);
       co_return;
     }
-    auto confirmed = KJ_ASSERT_NONNULL(leash_->ends()).replicator.confirm();
-    co_await kj::mv(confirmed);
+    auto& replicator = KJ_ASSERT_NONNULL(leash_->ends()).replicator;
+    co_await replicator.confirm();
 
     auto results = context.getResults();
     KJ_IF_MAYBE(ends, leash_->ends()) {
@@ -300,8 +300,8 @@ class RegistryServer final : public schema::Registry::Server {
     auto results = context.getResults();
     results.setErr(blocks.size() > kInventoryBlocksMax ? Errno::INVAL : refusalOfFates());
     if (results.getErr() != Errno::OK) co_return;
-    auto confirmed = KJ_ASSERT_NONNULL(leash_->ends()).replicator.confirm();
-    co_await kj::mv(confirmed);
+    auto& replicator = KJ_ASSERT_NONNULL(leash_->ends()).replicator;
+    co_await replicator.confirm();
     results.setErr(refusalOfFates());
     if (results.getErr() != Errno::OK) co_return;
     auto& ends = KJ_ASSERT_NONNULL(leash_->ends());

@@ -41,8 +41,9 @@ Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo se
       KJ_LOG(WARNING, "waiting for a leader in order to join", leader.lastError());
       continue;
     }
-    auto tried = co_await attempt(
-        kj::Promise<Download>(downloadSnapshot(env, KJ_ASSERT_NONNULL(found.value), self, format)));
+    auto& source = KJ_ASSERT_NONNULL(found.value);
+    auto tried =
+        co_await attempt(kj::Promise<Download>(downloadSnapshot(env, source, self, format)));
     KJ_IF_MAYBE(download, tried.value) {
       if (download->answer.err == Errno::OK) break;
       bool retries = isTemporary(download->answer.err);

@@ -13,7 +13,8 @@ constexpr uint64_t kComparisonRestPerWork = 50;  // so it takes 2 % of the slowe
 constexpr uint64_t kComparisonAnswerMs = 5'000;
 constexpr uint64_t kAskForRepairsMs = 2'000;
 
-template <typename T> kj::Promise<T> answerOr(Env& env, T otherwise, kj::Promise<T> answer) {
+template <typename T>
+kj::Promise<T> answerOr(Env& env, const T& otherwise, kj::Promise<T> answer) {
   // A member may be down, behind, or of an older version.
   return withTimeout(env, kComparisonAnswerMs, kj::mv(answer)).catch_([otherwise](kj::Exception&&) {
     return otherwise;

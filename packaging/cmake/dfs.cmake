@@ -36,21 +36,28 @@ dfs_prefer_static(RAFT libraft.a)
 pkg_check_modules(CAPNP_RPC REQUIRED IMPORTED_TARGET capnp-rpc)
 dfs_prefer_static(CAPNP_RPC libcapnp-rpc.a ${CAPNP_RPC_LIBDIR}/libcapnp.a ${CAPNP_RPC_LIBDIR}/libkj-async.a ${CAPNP_RPC_LIBDIR}/libkj.a Threads::Threads)
 
-include(${CMAKE_CURRENT_LIST_DIR}/system_headers.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/prelude.cmake)
 find_program(DFS_CCACHE ccache)
 if(DFS_CCACHE)
   set(CMAKE_C_COMPILER_LAUNCHER ${DFS_CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${DFS_CCACHE})
 endif()
-find_program(DFS_LLD NAMES ld.lld ld.lld-14 ld.lld-19)
+find_program(DFS_LLD NAMES ld.lld)
 if(DFS_LLD)
   add_link_options(-fuse-ld=lld)
 endif()
 
-add_compile_options(-Wall -Wextra -Wshadow -Wno-unused-parameter -D_FILE_OFFSET_BITS=64 -fno-omit-frame-pointer)
-if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 19)
-  add_compile_options(-Wno-missing-designated-field-initializers) # the other fields are meant to be zero
-endif()
+# dfs_compiler_options(GNU|Clang OPTION...): add_compile_options() for the C++ of one of the compilers.
+function(dfs_compiler_options compiler)
+  add_compile_options("$<$<COMPILE_LANG_AND_ID:CXX,${compiler}>:${ARGN}>")
+endfunction()
+
+add_compile_options(-Wall -Wextra -Wno-unused-parameter -D_FILE_OFFSET_BITS=64 -fno-omit-frame-pointer)
+# Fields that an initializer omits are meant to be zero.
+dfs_compiler_options(Clang -Wshadow -Wno-missing-designated-field-initializers)
+dfs_compiler_options(GNU -Wshadow=local -Wno-missing-field-initializers)
+# False alarms: about coroutines in unity builds, the inside of kj::Maybe and kj::Array, and GoogleTest's macros under an `if`.
+dfs_compiler_options(GNU -Wno-subobject-linkage -Wno-maybe-uninitialized -Wno-array-bounds -Wno-dangling-else)
 if(DFS_WARNINGS_AS_ERRORS)
   add_compile_options(-Werror)
 endif()
@@ -61,13 +68,11 @@ set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g1")
 if(DFS_SANITIZE)
   # Without UBSan's checks of every pointer: they cost a third of the build, and what they find mostly crashes or is found by ASan.
   add_compile_options(-O1 -fsanitize=${DFS_SANITIZE} -fno-sanitize-recover=undefined -fno-sanitize=null,alignment,vptr,object-size,pointer-overflow)
-  if(DFS_SANITIZE MATCHES "address")
-    add_compile_options(-fsanitize-address-outline-instrumentation "SHELL:-mllvm -fast-isel") # these halve the time to generate code
+  if(DFS_SANITIZE MATCHES "address") # these halve the time to generate code
+    dfs_compiler_options(Clang -fsanitize-address-outline-instrumentation "SHELL:-mllvm -fast-isel")
+    dfs_compiler_options(GNU --param=asan-instrumentation-with-call-threshold=0)
   endif()
   add_link_options(-fsanitize=${DFS_SANITIZE})
-  if(DFS_SANITIZE MATCHES "fuzzer")
-    add_compile_options(-fno-sanitize=function) # clang 14 cannot assemble coroutines that have both this check and coverage counters
-  endif()
 else()
   # A quarter of all processor time on small files went into the C library's malloc.
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
@@ -80,8 +85,9 @@ option(CMAKE_UNITY_BUILD "Compile the sources of a folder together" ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 if(DFS_FAST_BUILD)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 8) # an edit recompiles little, and a clean build takes longer
-  add_compile_options(-O1 "SHELL:-mllvm -fast-isel")
-  add_compile_options("SHELL:-Xclang -fno-pch-timestamp") # so ccache still has the objects when the edit of a header is undone
+  add_compile_options(-O1)
+  dfs_compiler_options(Clang "SHELL:-mllvm -fast-isel")
+  dfs_compiler_options(Clang "SHELL:-Xclang -fno-pch-timestamp") # so ccache still has the objects when the edit of a header is undone
 endif()
 
 # Such a unit takes up to 1.5 GiB to compile: no more at once than there are cores and memory for.
@@ -98,7 +104,8 @@ include(${CMAKE_CURRENT_LIST_DIR}/version.cmake)
 
 # dfs_compile_alone(SOURCE OPTION...): for a source that needs compiler options of its own.
 function(dfs_compile_alone source)
-  set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "${ARGN}" SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
+  set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "-include${DFS_PRELUDE};${ARGN}" SKIP_PRECOMPILE_HEADERS ON
+                              SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
 # dfs_unoptimised(TARGET): for tests, and in their builds for other code that takes longer to optimise than to run. The headers must be

@@ -15,6 +15,7 @@ mkdir -p mnt/dfs usr/share/dfs
 printf 'Package: libraft*\nPin: release n=bookworm-backports\nPin-Priority: 990\n' > etc/apt/preferences.d/libraft
 APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get --yes -o DPkg::Chroot-Directory="$root" satisfy "$IMAGE_NEEDS"
 cp -r "$IMAGE_FILES/." .
+chroot . ldconfig
 if [ -e dfs.deb ]; then
   chroot . dpkg --install /dfs.deb
   rm dfs.deb

@@ -146,8 +146,8 @@ Task<Errno> BlockReceiver::finishInstall(RequestContext sender, kj::Own<InstallP
     if (back) co_return Errno::STALE;
   }
   WritePipeline::Update update(pipeline_, block, state);
-  auto err = co_await KJ_ASSERT_NONNULL(incoming->install)
-                 ->finish(state.at, false, state.length, state.request);
+  auto& install = KJ_ASSERT_NONNULL(incoming->install);
+  auto err = co_await install->finish(state.at, false, state.length, state.request);
   if (err != Errno::OK) co_return err;
   noteReceived(block, state.at);
   if (incoming->lostUnits) parts_.bad.holdsLostUnits(block);

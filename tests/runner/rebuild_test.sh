@@ -10,9 +10,9 @@ mkdir include
 export CPLUS_INCLUDE_PATH=$work/include CCACHE_DIR=$work/cache
 
 {
-  sed '/^include(packaging/q' "$source/CMakeLists.txt"
+  sed '/^include(packaging.cmake.dfs/q' "$source/CMakeLists.txt"
   echo 'add_library(dfs_schema STATIC schema.cc)
-        target_precompile_headers(dfs_schema PRIVATE <library.h>)
+        target_precompile_headers(dfs_schema PRIVATE ${DFS_PRELUDE} <library.h>)
         dfs_program(program main.cc)
         add_executable(plain main.cc)'
 } > CMakeLists.txt

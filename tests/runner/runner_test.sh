@@ -30,7 +30,7 @@ stub "$work/bin/id" 'echo 0'
 stub "$work/bin/unshare" 'exec "${@:2}"'
 stub "$work/bin/cmake" '[ ! -e "$work/broken" ]'
 for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,runner/{runner,rebuild,version}_test}.sh \
-  tests/cluster/{10-both,heavy,new,rare}.sh build/{asan,release}/tests/dfs_sim_{,cold_}test build/asan/dfs_a_test \
+  tests/cluster/{10-both,heavy,new,rare}.sh build/{asan,release}/tests/dfs_sim_{,cold_}test build/asan{,-gcc}/dfs_a_test \
   build/tsan/{common/dfs_common_test,tests/dfs_fuse_tests_test}; do
   stub "$path"
 done
@@ -48,8 +48,8 @@ stub tests/cluster/long/slow.sh '[ -e "$work/hang" ] || exit 0
   cleanup() { while read -r _ _ state _ < /proc/$!/stat && [[ $state != [TZ] ]]; do :; done; touch "$work/cleaned"; }
   trap cleanup EXIT; timeout 600 sleeper & wait'
 touch tests/cluster/{lib.sh,coherence.py} README.md
-mkdir build/asan/test-sources
-echo "$PWD/a_test.cc" > build/asan/test-sources/dfs_a_test
+mkdir build/asan{,-gcc}/test-sources
+echo "$PWD/a_test.cc" | tee build/asan{,-gcc}/test-sources/dfs_a_test > /dev/null
 echo 'TEST_F(Suite, Claim) {' > a_test.cc
 printf '%s\n' '10-both ci - default,single sync' 'heavy workloads - default -' 'rare full 90 default -' 'long/* long - default -' \
   '* ci - default -' > tests/cluster/tiers.txt

@@ -183,7 +183,7 @@ Task<Outcome<uint64_t>> DurabilityWorkload::readItem(uint32_t mount, InodeId dir
   if (attr.err() == Errno::NO_ENT) co_return uint64_t{0};
   if (!attr.ok()) co_return attr.err();
   if (!isMode) vfs(mount).forget(attr->ino, 1);
-  co_return uint64_t{isMode ? attr->mode % 64 : attr->ino.value};
+  co_return isMode ? attr->mode % 64 : attr->ino.value;
 }
 
 Task<void> DurabilityWorkload::checkDirectory(uint32_t owner, uint32_t mount, Directory& directory,

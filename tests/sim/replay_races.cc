@@ -430,7 +430,7 @@ class ReplayRaces {
   void compare(const Expectations& all, const std::set<InodeId>& except, const char* whose) {
     auto places = list();
     for (auto& [ino, expected] : all) {
-      auto differs = [&, number = ino](const char* what, auto is, auto shouldBe) {
+      auto differs = [&, number = ino](const char* what, const auto& is, const auto& shouldBe) {
         if (is == shouldBe) return;
         std::ostringstream text;
         text << whose << ": " << number.value << " has " << what << is << ", not " << shouldBe;

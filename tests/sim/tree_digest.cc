@@ -57,7 +57,8 @@ Task<Errno> readNode(Vfs& vfs, Attr attr, ModelNode& into) {
       cookie = entry.cookie;
       if (entry.name == kDurabilityDirectory) continue;
       auto child = into.entries[entry.name] = std::make_shared<ModelNode>();
-      err = co_await readNode(vfs, KJ_ASSERT_NONNULL(entry.attr), *child);
+      const auto& childAttr = KJ_ASSERT_NONNULL(entry.attr);
+      err = co_await readNode(vfs, childAttr, *child);
       if (err != Errno::OK) co_return err;
     }
   }

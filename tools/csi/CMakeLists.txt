@@ -22,8 +22,7 @@ target_compile_options(dfs_csi_messages PRIVATE -w -O0)
 list(REMOVE_DUPLICATES GRPC_LINK_LIBRARIES)
 target_link_libraries(dfs_csi_messages PUBLIC ${GRPC_LINK_LIBRARIES})
 
-# It mostly waits, and -O1 compiles faster. Unoptimized precompiled headers cannot be used with it.
-add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+dfs_compiler_options(GNU -Wno-cpp) # Abseil, which gRPC uses, includes <ciso646>
 dfs_library(dfs_csi . dfs_restore dfs_csi_messages)
 add_executable(dfs-csi main.cc)
 target_link_libraries(dfs-csi PRIVATE dfs_version dfs_csi)

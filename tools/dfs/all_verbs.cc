@@ -34,7 +34,8 @@ void addHelp(Tool& tool) {
   auto* verb = tool.app.add_subcommand("help", "Describe a command");
   auto* command = verb->add_option("command", *words, "Like `snapshot restore`")->type_name("WORD");
   auto* all =
-      verb->add_flag("--all", "List all commands, with their scope and how they get consent")
+      verb->add_flag("--all")
+          ->description("List all commands, with their scope and how they get consent")
           ->excludes(command);
   verb->footer("Example:\n  dfs help snapshot restore");
   tool.setAction(verb, [&tool, words, all]() {

@@ -47,7 +47,7 @@ void addGiveUpDisk(Tool& tool) {
                               "Declare a disk with the last current replicas permanently lost"),
       false);
   verb->add_option("store", *store, "Store name or uuid, as shown by `dfs status`")->required();
-  auto* yes = verb->add_flag("-y,--yes", "Do not ask first on a terminal");
+  auto* yes = verb->add_flag("-y,--yes")->description("Do not ask first on a terminal");
   verb->footer(
       "Blocks whose last current replica was on that disk fall back to the newest remaining data: "
       "a copy\n"

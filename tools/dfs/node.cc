@@ -135,7 +135,9 @@ void addNode(Tool& tool) {
 
   auto resume = node->add_subcommand(
       "resume", "After a power failure, go on without waiting for a second store");
-  addClusterOptions(tool, resume, true)->add_flag("-y,--yes", "Accepted, but not required");
+  addClusterOptions(tool, resume, true)
+      ->add_flag("-y,--yes")
+      ->description("Accepted, but not required");
   tool.setAction(resume, [&tool]() { return resumeChains(tool.where); });
 }
 

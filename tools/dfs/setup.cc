@@ -155,8 +155,10 @@ int joinCluster(SetupCommand& command) {
 
 void addLeave(Tool& tool) {
   auto* leave = tool.app.add_subcommand("leave", "Take this machine out of its cluster");
-  auto* yes = leave->add_flag("-y,--yes", "Proceed; without this only the plan is shown");
-  auto* noSystemd = leave->add_flag("--no-systemd", "The daemons are background processes");
+  auto* yes =
+      leave->add_flag("-y,--yes")->description("Proceed; without this only the plan is shown");
+  auto* noSystemd =
+      leave->add_flag("--no-systemd")->description("The daemons are background processes");
   leave->footer(
       "Unmounts, moves its data to other stores, and removes its daemons and its key. Repeat it "
       "after an interruption.\nExample:\n  dfs leave --yes");

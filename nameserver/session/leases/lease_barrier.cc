@@ -177,7 +177,8 @@ Task<Outcome<uint64_t>> LeaseBarrier::drainAndPropose(InodeId top, CommandMessag
     stamper_.stampAnew(*command);
     proposed = replicator_.propose(std::exchange(command, nullptr));
   }
-  auto message = co_await kj::mv(KJ_ASSERT_NONNULL(proposed));
+  auto& proposal = KJ_ASSERT_NONNULL(proposed);
+  auto message = co_await kj::mv(proposal);
   auto outcome = message->getRoot<schema::Outcome>();
   if (outcome.getErr() != Errno::OK) co_return outcome.getErr();
   co_return outcome.getCount();

@@ -228,6 +228,7 @@ Task<uint64_t> replayLegacyLogs(StoreParts& parts, kj::ArrayPtr<const LogFile> l
              "the intent log is damaged where it was synced: this store cannot be trusted and "
              "is left as it is. Its data is on the other members of its chains: move the data "
              "directory away and start the daemon on an empty one");
+  intents.reserve(records.bodies.size());
   for (auto body : records.bodies) intents.push_back(decodeLegacyIntent(body));
   uint64_t trusted = sequence, settled = 0;
   std::map<BlockId, Replay> replays;

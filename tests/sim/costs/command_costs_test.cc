@@ -242,13 +242,15 @@ TEST(CommandCosts, AclsStayCachedAcrossNewAccessTimesAndNames) {
   auto each = [](auto command) {
     for (uint32_t n = 0; n < kRepetitions; ++n) command(std::to_string(n));
   };
-  auto catAll = [&]() { each([&](auto n) { member.cat("team/" + n); }); };
+  auto catAll = [&]() { each([&](const auto& n) { member.cat("team/" + n); }); };
   catAll();
-  each([&](auto n) { c.shell->stat("team/" + n); });
+  each([&](const auto& n) { c.shell->stat("team/" + n); });
   c.pass(1'000);  // the access times are committed
   EXPECT_LE(c.costOf(catAll).names, 5U);
   c.shell->setxattr("team", kAccessAclName, teamAcl());
-  auto mkfifo = [&]() { each([&](auto n) { member.mknod("team/p" + n, schema::Kind::FIFO); }); };
+  auto mkfifo = [&]() {
+    each([&](const auto& n) { member.mknod("team/p" + n, schema::Kind::FIFO); });
+  };
   EXPECT_LE(c.costOf(mkfifo).names, 30U);
 }
 

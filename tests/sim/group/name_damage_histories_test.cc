@@ -58,7 +58,7 @@ struct NameDamageHistory : GroupHistory {
     auto& random = world.random;
     if (random.chance(60)) {
       auto files = disk(i).files();
-      auto path = files[random.below(files.size())];
+      const auto& path = files[random.below(files.size())];
       auto kind = SimDisk::kDamages[random.below(std::size(SimDisk::kDamages))];
       damageFile(i, path, kind);
       return path + ", kind " + std::to_string(static_cast<int>(kind));

@@ -9,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include <bit>
 #include <cstring>
 #include <string>
 #include <vector>
@@ -52,14 +53,14 @@ class FakeMachine final : public Applier {
 
  private:
   uint64_t get(uint64_t key) {
-    uint64_t big = __builtin_bswap64(key), value = 0;
+    uint64_t big = std::byteswap(key), value = 0;
     KJ_IF_MAYBE(bytes, kv_.get(KvTable(0), Bytes(reinterpret_cast<kj::byte*>(&big), 8))) {
       memcpy(&value, bytes->begin(), 8);
     }
     return value;
   }
   void set(uint64_t key, uint64_t value) {
-    uint64_t big = __builtin_bswap64(key);
+    uint64_t big = std::byteswap(key);
     kv_.put(KvTable(0), Bytes(reinterpret_cast<kj::byte*>(&big), 8),
             Bytes(reinterpret_cast<kj::byte*>(&value), 8));
   }

@@ -73,7 +73,7 @@ struct TableLayer : StoredState, kj::TaskSet::ErrorHandler {
     world.pass(1);
   }
   Errno finish(kj::Promise<Errno> call) { return call.wait(world.scope); }
-  template <typename T> typename T::Builder make() { return messages.emplace_back().initRoot<T>(); }
+  template <typename T> T::Builder make() { return messages.emplace_back().initRoot<T>(); }
 
   std::deque<capnp::MallocMessageBuilder> messages;
   kj::Own<kj::TaskSet> tasks = kj::heap<kj::TaskSet>(*this);

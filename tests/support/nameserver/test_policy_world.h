@@ -173,7 +173,7 @@ struct ModelledPolicies : PolicyWorld {
   size_t refused = 0, passed = 0;  // at a border
 
  private:
-  template <typename Map> typename Map::value_type& pick(Map& map) {
+  template <typename Map> Map::value_type& pick(Map& map) {
     return *std::next(map.begin(), random.below(map.size()));
   }
   std::string newName() { return std::to_string(index); }
