@@ -155,17 +155,32 @@ def check_includes(path, text, problems):
             problems.append(f'{path}:{number}: {own} must not include {name}: dependencies point one way')
 
 
-def condition_of(line):
-    """What stands in the parentheses of an `if` or `switch` on this line."""
-    match = re.search(r'\b(?:if|switch)\s*\(', line)
-    if not match:
-        return ''
-    depth = 1
-    for at in range(match.end(), len(line)):
-        depth += {'(': 1, ')': -1}.get(line[at], 0)
-        if depth == 0:
-            return line[match.end():at]
-    return line[match.end():]
+def expression_before(code, end):
+    """What precedes the offset `end` in its full expression, without closed brackets. A condition starts with its keyword."""
+    depth, seen = 0, ''
+    for at in range(end - 1, -1, -1):
+        c = code[at]
+        if depth == 0 and c in ';{}':
+            break
+        if c in '([{':
+            keyword = re.search(r'\b(if|switch|while|for|constexpr|KJ_IF_MAYBE) ?$', code[max(0, at - 16):at])
+            if keyword and depth <= 1:
+                return seen if depth else f'{keyword.group(1)}({seen}'
+            depth = max(0, depth - 1)
+        elif c in ')]}':
+            depth += 1
+        elif depth == 0:
+            seen = c + seen
+    return seen
+
+
+def check_awaits(path, text, problems):
+    """GCC 16 can run a co_await after &&, || or ? although the operand before it rules that out."""
+    code = re.sub(r'''//.*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])\'''', '', text)
+    for match in re.finditer(r'\bco_await\b', code):
+        if re.search(r'^(if|switch)\(|\s&&\s|\|\||\?', expression_before(code, match.start())):
+            number = code.count('\n', 0, match.start()) + 1
+            problems.append(f'{path}:{number}: co_await stands alone in its statement')
 
 
 def check_list_walks(path, text, problems):
@@ -181,12 +196,12 @@ def check_list_walks(path, text, problems):
 def check_habits(path, text, problems):
     if 'TODO(now)' in text and not path.endswith('check-sources.py'):
         problems.append(f'{path}: TODO(now)')
+    if path.endswith(('.cc', '.h')):
+        check_awaits(path, text, problems)
     if path.endswith(('.cc', '.h')) and not path.startswith(HOST_FILES):
         for number, line in enumerate(text.splitlines(), 1):
             if HOST_CALLS.search(line.split('//')[0]):
                 problems.append(f'{path}:{number}: asks the host; take it from Env')
-            if 'co_await' in condition_of(line):
-                problems.append(f'{path}:{number}: co_await stands alone in its statement')
     if path.startswith('fuse-client/fuse/'):
         # Node 1 is the root of the mount, whichever directory that is.
         for number, line in enumerate(text.splitlines(), 1):
