@@ -61,13 +61,17 @@ TEST(SharingCosts, M1ANewNameLeavesTheOthersCached) {
   TwoShells c;
   c.makeFiles();
   c.pass(10'000);
-  auto statAll = [&c]() { return c.ofEach([&c](auto& n) { c.b->stat("d/f" + n); }).rpcs; };
+  auto statAll = [&c]() {  // the calls of b alone: a sends its changes whenever they are due
+    auto before = c.nameCalls(1);
+    c.ofEach([&c](auto& n) { c.b->stat("d/f" + n); });
+    return c.nameCalls(1) - before;
+  };
   statAll();
   for (int round = 0; round < 20; ++round) {
     auto name = "d/new" + std::to_string(round);
     EXPECT_FALSE(c.b->exists(name));
     c.a->touch(name);
-    EXPECT_LE(statAll(), 3U);
+    EXPECT_LE(statAll(), 2U);
     EXPECT_TRUE(c.b->exists(name));
     c.a->remove(name);
     EXPECT_FALSE(c.b->exists(name));
