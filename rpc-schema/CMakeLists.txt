@@ -22,7 +22,7 @@ if(CMAKE_UNITY_BUILD)
 endif()
 
 if(DFS_TESTS) # the same headers, for dfs_unoptimised()
-  find_package(GTest REQUIRED)
+  find_package(GTest REQUIRED GLOBAL)
   file(CONFIGURE OUTPUT empty.cc CONTENT "")
   add_library(dfs_unoptimised_headers STATIC EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/empty.cc)
   target_include_directories(dfs_unoptimised_headers PRIVATE ${CMAKE_SOURCE_DIR})

@@ -112,6 +112,8 @@ endfunction()
 # precompiled again for -O0; rpc-schema/CMakeLists.txt does that.
 function(dfs_unoptimised name)
   target_compile_options(${name} PRIVATE -O0)
+  # GCC refuses those headers without the macros that they were compiled with.
+  target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:$<TARGET_PROPERTY:GTest::gtest,INTERFACE_COMPILE_OPTIONS>>)
   target_precompile_headers(${name} REUSE_FROM dfs_unoptimised_headers)
 endfunction()
 
@@ -171,7 +173,6 @@ file(REMOVE_RECURSE ${CMAKE_BINARY_DIR}/test-sources)
 function(dfs_test name)
   string(REPLACE /./ / paths "${ARGN}")
   file(WRITE ${CMAKE_BINARY_DIR}/test-sources/${name} "${paths}")
-  find_package(GTest REQUIRED)
   add_executable(${name} ${ARGN})
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
   # dfs_world: virtual time, simulated network and disks for every unit test.
