@@ -3,6 +3,9 @@
 #include "common/program/config.h"
 #include "common/text/sentence.h"
 
+// Clang 22 rejects the compile-time checks of format strings in fmt 10 (Debian 13).
+#define FMT_CONSTEVAL
+
 #include <fcntl.h>
 #include <kj/debug.h>
 #include <spdlog/sinks/rotating_file_sink.h>
