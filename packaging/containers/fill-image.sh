@@ -26,6 +26,7 @@ chroot . dpkg-query --show > usr/share/dfs/packages
 find usr/share/doc -type f ! -name copyright -delete
 find usr/share/doc -xtype l -delete
 rm -rf usr/share/{info,lintian,locale,man} usr/lib/*/gconv var/cache/debconf/*
+rm -rf usr/bin/perl{,5*} usr/lib/*/perl-base # only the installation of packages uses it
 find etc/apt var/log -type f ! -name 00mmdebstrap -delete # that one mmdebstrap removes itself
 find var/lib/apt/lists -type f -delete
 rm -f etc/hostname etc/resolv.conf
