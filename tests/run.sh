@@ -56,8 +56,17 @@ unit_programs() { # PRESET: the names of all test programs but the simulator's
 }
 
 unit_jobs() { # PRESET PROGRAM...: lines for side_by_side
-  local name seeds=${UNIT_SEEDS:+DFS_SIM_SEEDS=$UNIT_SEEDS }
-  for name in "${@:2}"; do printf '%s %s\t%stimeout 600 %s --gtest_brief=1\n' "$1" "$name" "$seeds" "$(program_path "$1" "$name")"; done
+  local name piece pieces label seeds=${UNIT_SEEDS:+DFS_SIM_SEEDS=$UNIT_SEEDS }
+  for name in "${@:2}"; do
+    pieces=1
+    [ "$name" != dfs_block_test ] || pieces=4 # as a whole it takes most of the time limit under sanitizers
+    for ((piece = 0; piece < pieces; ++piece)); do
+      label=$name
+      ((pieces == 1)) || label+=" $((piece + 1))"
+      printf '%s %s\t%sGTEST_TOTAL_SHARDS=%s GTEST_SHARD_INDEX=%s timeout 600 %s --gtest_brief=1\n' \
+        "$1" "$label" "$seeds" $pieces $piece "$(program_path "$1" "$name")"
+    done
+  done
 }
 
 unit_tests() { # PRESET
