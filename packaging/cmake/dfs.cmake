@@ -162,6 +162,7 @@ add_custom_target(dfs_programs)
 function(dfs_program name main)
   add_executable(${name} ${main})
   target_link_libraries(${name} PRIVATE dfs_version ${ARGN})
+  target_link_options(${name} PRIVATE LINKER:--as-needed) # the compiler adds libm, used or not
   target_precompile_headers(${name} REUSE_FROM dfs_schema)
   add_dependencies(dfs_programs ${name})
   install(TARGETS ${name})
