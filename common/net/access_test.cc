@@ -13,12 +13,6 @@
 #include <rpc-schema/group_check.capnp.h>
 #include <rpc-schema/storage.capnp.h>
 
-// From Clang 15 on, ASan moves locals to the heap, and KJ refuses an ExceptionCallback there.
-// NOLINTNEXTLINE(clang-diagnostic-reserved-identifier)
-extern "C" const char* __asan_default_options() {
-  return "detect_stack_use_after_return=0";
-}
-
 namespace dfs {
 namespace {
 

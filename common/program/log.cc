@@ -15,6 +15,12 @@
 #include <cstdio>
 #include <cstring>
 
+// By default ASan moves locals to the heap, and KJ refuses an ExceptionCallback there.
+// NOLINTNEXTLINE(clang-diagnostic-reserved-identifier)
+extern "C" const char* __asan_default_options() {
+  return "detect_stack_use_after_return=0";
+}
+
 namespace dfs {
 namespace {
 
