@@ -2,6 +2,7 @@
 
 #include "common/base/checksum.h"
 #include "common/storage/reload.h"
+#include "common/storage/whole_file.h"
 
 namespace dfs {
 namespace {
@@ -40,8 +41,6 @@ Task<Moment> readMoment(Env* env) {
 }
 
 Task<Errno> writeMoment(Env* env, Moment moment) {
-  auto opened = co_await env->disk.open(kMomentFile, OpenMode::CREATE);
-  if (!opened.ok()) co_return opened.err();
   Encoded e{};
   e.set(0, kMagic);
   e.set(1, moment.leap);
@@ -51,8 +50,7 @@ Task<Errno> writeMoment(Env* env, Moment moment) {
   e.set(5, e.sum(5));
   e.set(6, moment.activeMs);
   e.set(7, e.sum(7));
-  auto err = co_await (*opened)->write(0, e.all());
-  if (err == Errno::OK) err = co_await (*opened)->sync();
+  auto err = co_await overwriteRecord(env->disk, kMomentFile, e.all());
   if (err == Errno::OK) err = co_await env->disk.syncDirectory("");
   co_return err;
 }

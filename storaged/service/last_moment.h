@@ -1,6 +1,6 @@
 #pragma once
 // The file `moment`: the last moment of the cluster's history that this store was told (N6). 64 bytes, little-endian: magic "DFSMOMNT",
-// leap, term, name, index, checksum, activeMs, checksum.
+// leap, term, name, index, checksum, activeMs, checksum. Zeros fill the rest of a page.
 // Written in place: a crash leaves the old one, the new one, or none.
 //
 // Thread: the loop's. The Env outlives the call.

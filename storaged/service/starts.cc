@@ -3,6 +3,7 @@
 #include "common/base/checksum.h"
 #include "common/storage/ballast.h"
 #include "common/storage/reload.h"
+#include "common/storage/whole_file.h"
 #include "storaged/block/block_store.h"
 
 #include <kj/debug.h>
@@ -26,12 +27,6 @@ struct Record {
   bool isIntact() { return sum == rightSum(); }
 };
 static_assert(sizeof(Record) == (kSawMax + 4) * 8 && sizeof(Record) <= 512);
-
-Task<Errno> putOne(Env* env, const char* name, Record record) {
-  auto opened = co_await env->disk.open(name, OpenMode::CREATE);
-  if (!opened.ok()) co_return opened.err();
-  co_return co_await (*opened)->writeAndSync(0, record.bytes());
-}
 
 Task<Record> getOne(Env* env, const char* name) {
   // Zeros if it is missing or unreadable.
@@ -62,10 +57,10 @@ Task<Errno> put(Env* env, uint64_t incarnation, std::vector<uint64_t> saw, bool 
   record.endedCleanly = clean ? incarnation : 0;
   std::copy(saw.begin(), saw.end(), record.saw);
   record.sum = record.rightSum();
-  auto err = co_await putOne(env, kStartsNames[0], record);
+  auto err = co_await overwriteRecord(env->disk, kStartsNames[0], record.bytes());
   if (err != Errno::OK) co_return err;
   // Without room for the copy a store still starts; one that is left behind loses against the first.
-  (void)co_await putOne(env, kStartsNames[1], record);
+  (void)co_await overwriteRecord(env->disk, kStartsNames[1], record.bytes());
   co_return Errno::OK;
 }
 
@@ -95,7 +90,7 @@ Task<StoreStart> beginStart(Env* env) {
   start.incarnation = kj::max(last + 1, now);
   auto write = [env, &start]() -> kj::Promise<Errno> { return put(env, start.incarnation, withThis(start), false); };
   auto err = co_await write();
-  if (err == Errno::NO_SPACE) {  // btrfs needs room to overwrite so small a file (R5)
+  if (err == Errno::NO_SPACE) {  // as for an older release's short file on btrfs (R5)
     Ballast ballast(*env);
     co_await ballast.hold();
     err = co_await ballast.insist(kj::mv(write));

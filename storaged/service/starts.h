@@ -1,8 +1,8 @@
 #pragma once
 // The starts of a store as its disk remembers them: the file `incarnation`, kSawMax + 4 numbers of 64 bits, written at once and within
-// one sector. The incarnation of the last start, twice; the same once more if that start ended cleanly, else 0; the `saw` of the next
-// start, filled with zeros; a checksum. A file whose checksum is wrong is an older daemon's, which knows the first two alone: they
-// are taken for a registered one. `incarnation.copy` is written after it, and counts if it is damaged.
+// one sector, and zeros up to a page. The incarnation of the last start, twice; the same once more if that start ended cleanly, else 0;
+// the `saw` of the next start, filled with zeros; a checksum. A file whose checksum is wrong is an older daemon's, which knows the first two
+// alone: they are taken for a registered one. `incarnation.copy` is written after it, and counts if it is damaged.
 //
 // Thread: the loop's. Owner: StorageServer.
 

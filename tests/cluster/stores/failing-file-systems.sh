@@ -18,7 +18,7 @@ start_on() { # MKFS...: a new cluster with one store, on that file system
   dev down
 }
 detach() { until_true 20 umount "$ROOT/disk" 2> /dev/null || fail "the disk is still in use"; }
-same() { dd if="$M1/$1" iflag=direct bs=1M status=none | cmp - "$ROOT/$1"; }
+same() { timeout -s KILL 60 dd if="$M1/$1" iflag=direct bs=1M status=none | cmp - "$ROOT/$1"; }
 is_full() { [ "$(df -k --output=avail "$ROOT/disk" | tail -n 1)" -lt 100 ]; }
 
 stays_usable_when_full() { # MKFS...
@@ -43,7 +43,10 @@ END
       fail "overwrites hang or fail"
   done
   dev kill store1
-  dev start store1 || fail "the store does not start"
+  truncate -s 0 "$ROOT/disk/store/ballast" # as when the other program is the first to take what the store releases
+  sync -f "$ROOT/disk"
+  until_true 30 is_full || fail "the disk does not fill again"
+  timeout 60 "$DFS" dev start --root "$ROOT/c" store1 || fail "the store does not start"
   same large || fail "the overwritten file differs"
   kill "$filler"
   wait "$filler" || true
