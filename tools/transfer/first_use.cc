@@ -24,8 +24,11 @@ Task<void> FirstUse::end() {
   if (formerFormat_ == 0) co_return;
   auto format = co_await remote_->vfs().offsite().metadataFormat(remote_->caller());
   if (!format.ok() || *format == formerFormat_) co_return;
-  std::cerr << "dfs: this has finalized the upgrade: the metadata format has risen from "
-            << formerFormat_ << " to " << *format << ", and older name servers can no longer run\n";
+  bool isNewest = *format >= kNameStoreFormat;
+  std::cerr << "dfs: this has finalized the upgrade" << (isNewest ? "" : " in part")
+            << ": the metadata format has risen from " << formerFormat_ << " to " << *format
+            << ", and older name servers can no longer run"
+            << (isNewest ? "\n" : ". `dfs upgrade finalize` does the rest\n");
 }
 
 }  // namespace dfs
