@@ -264,8 +264,8 @@ Task<Outcome<Attr>> Copier::special(HeldInode from, Spot to) {
   auto make = [this, &from, &to, &mode](const std::string& name) {
     return vfs_.mknod(to.directory->ino, name, from->kind, *mode, from->rdev, tree_.caller());
   };
-  auto making =
-      from.isSymlink() ? copySymlink(tree_, to, *target, from->uid) : makeInPlace(tree_, to, make);
+  auto making = from.isSymlink() ? copySymlink(tree_, to, *target, from->uid)
+                                 : makeInPlace(tree_, to, kj::mv(make));
   auto made = co_await kj::mv(making);
   auto err = made.err();
   if (err == Errno::OK && options_.preserve) err = co_await preserve(tree_, *from, **made);

@@ -13,6 +13,8 @@
 
 namespace dfs {
 
+class PartLog;
+
 class TreeHost final : private kj::TaskSet::ErrorHandler {
   // What all trees on one Vfs share. Owner: that of the Vfs. It goes before the Vfs, and after
   // every other object of this folder.
@@ -24,6 +26,8 @@ class TreeHost final : private kj::TaskSet::ErrorHandler {
 
   Env& env() { return env_; }
   Vfs& vfs() { return vfs_; }
+  PartLog* partLog() { return partLog_; }  // null: there is none
+  void usePartLog(PartLog* log) { partLog_ = log; }
   void count(uint32_t uid, const LoadCounts& counts) { vfs_.countLoad(uid, program_, counts); }
   bool isOverLimit(uint32_t uid, const LoadCounts& kinds);  // of those that are not 0
   Task<void> awaitLimit(uint32_t uid, LoadCounts kinds);    // for what was counted until now
@@ -47,6 +51,7 @@ class TreeHost final : private kj::TaskSet::ErrorHandler {
   Env& env_;
   Vfs& vfs_;
   const std::string program_;
+  PartLog* partLog_ = nullptr;
   bool ending_ = false;
   kj::TaskSet tasks_;
 };

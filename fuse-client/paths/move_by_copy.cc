@@ -7,14 +7,15 @@
 namespace dfs {
 namespace {
 
-Task<void> discardPart(Tree tree, Spot part) {
+Task<void> discardPart(Tree tree, Part part) {
   // The calls of a copy that was dropped may still be creating names.
   constexpr auto kPause = 200 * kj::MILLISECONDS;
   TreeObserver nobody;
   for (bool isLast : {false, true}) {
-    auto found = co_await tree.spotIn(part.directory, part.name);
+    auto found = co_await tree.spotIn(part.spot.directory, part.spot.name);
     auto err = found.err();
     if (found.ok()) err = co_await removeTree(tree, *found, nobody, kAnyDepth);
+    if (err == Errno::OK || (err == Errno::NO_ENT && isLast)) endPart(tree, part);
     if (err == Errno::OK || err == Errno::IO || isLast) break;
     co_await tree.host().env().clock.timer().afterDelay(kPause);
   }
@@ -129,8 +130,8 @@ Task<Errno> MoveByCopy::copy() {
     err = policies.err();
   }
   if (err == Errno::OK) {
-    part_ = Spot{to_.directory, partName(to_.name, tree_.host().env().random.next()), {}};
-    err = co_await copyEntry(top_, from_, *part_, "");
+    part_ = co_await beginPart(tree_, to_);
+    err = co_await copyEntry(top_, from_, part_->spot, "");
   }
   descent_.note("", err);
   co_return descent_.firstError();
@@ -157,7 +158,8 @@ Task<Errno> MoveByCopy::publish(bool replace) {
   if (err != Errno::OK) co_return err;
   // While the rename may yet happen, discarding the part could empty the target.
   auto part = std::exchange(part_, std::nullopt);
-  err = co_await tree_.host().toTheEnd(tree_.move(*part, to_, replace));
+  err = co_await tree_.host().toTheEnd(tree_.move(part->spot, to_, replace));
+  if (err == Errno::OK) endPart(tree_, *part);
   if (err != Errno::OK && err != Errno::IO) part_ = part;
   co_return err;
 }

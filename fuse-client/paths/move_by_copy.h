@@ -9,7 +9,7 @@
 // outlive it. Memory grows with the number of entries.
 // Errors: as in recursive.h; the observer is told of each.
 // Invariants:
-//   1. The copy has a part name (new_file.h) until it is complete. A failure removes it; a crash
+//   1. The copy is a part (parts.h) until it is complete. A failure removes it; a crash
 //      leaves it, and the whole source.
 //   2. An entry of the source is removed only when its copy is durable under the new name, and only
 //      in the version that was copied (X2). What has changed or is new stays, with kFileChanged.
@@ -68,7 +68,7 @@ class MoveByCopy {
   Vfs& vfs_;
   const Spot from_;
   Spot to_;
-  std::optional<Spot> part_;  // to be discarded
+  std::optional<Part> part_;  // to be discarded
   bool hasNewName_ = false;
   TreeObserver& observer_;
   Descent descent_;

@@ -6,13 +6,9 @@
 
 #include <sys/stat.h>
 
-#include <cstdio>
-
 namespace dfs {
 namespace {
 
-constexpr size_t kNameKept = 200;  // of a name in the name of its part
-constexpr const char* kPartEnding = ".dfs-part";
 constexpr uint32_t kNamingTries = 8;
 
 bool mayChmod(const Caller& caller, const Attr& file) {
@@ -36,13 +32,15 @@ Task<Outcome<bool>> inheritsRights(Tree& tree, Spot spot, IfTaken ifTaken) {
   co_return true;
 }
 
-Spot partOf(Tree& tree, const Spot& spot) {
-  return {spot.directory, partName(spot.name, tree.host().env().random.next()), std::nullopt};
+Task<void> unlinkPart(Tree tree, Part part, Errno making) {
+  auto err = co_await tree.vfs().unlink(part.spot.directory->ino, part.spot.name, tree.caller());
+  bool wasRefused = making != Errno::OK && making != Errno::IO;
+  if (wasRefused || err == Errno::OK || err == Errno::NO_ENT) endPart(tree, part);
 }
 
-Task<Outcome<HeldInode>> renamePart(Tree tree, Spot part, Spot spot,
+Task<Outcome<HeldInode>> renamePart(Tree tree, Part part, Spot spot,
                                     kj::Promise<Outcome<Attr>> making,
-                                    std::optional<uint32_t> owner = std::nullopt) {
+                                    std::optional<uint32_t> owner) {
   auto made = co_await hold(tree.host(), kj::mv(making));
   auto err = made.err();
   if (err == Errno::OK && owner) {
@@ -50,13 +48,20 @@ Task<Outcome<HeldInode>> renamePart(Tree tree, Spot part, Spot spot,
     auto given = co_await tree.vfs().setattr((*made)->ino, set, nullptr, tree.caller());
     if (given.err() != Errno::PERM) err = given.err();  // PERM: root is squashed
   }
-  if (err == Errno::OK) err = co_await tree.move(part, spot, spot.inode.has_value());
+  if (err == Errno::OK) err = co_await tree.move(part.spot, spot, spot.inode.has_value());
   if (err != Errno::OK) {
-    auto removed = tree.vfs().unlink(part.directory->ino, part.name, tree.caller());
-    tree.host().inBackground(removed.ignoreResult().attach(kj::mv(part)));
+    tree.host().inBackground(unlinkPart(tree, kj::mv(part), made.err()));
     co_return err;
   }
+  endPart(tree, part);
   co_return kj::mv(made);
+}
+
+Task<Outcome<HeldInode>> makeThroughPart(Tree& tree, Spot spot, MakeName make,
+                                         std::optional<uint32_t> owner = std::nullopt) {
+  auto part = co_await beginPart(tree, spot);
+  auto renaming = renamePart(tree, part, spot, make(part.spot.name), owner);
+  co_return co_await tree.host().toTheEnd<Outcome<HeldInode>>(kj::mv(renaming));
 }
 
 Task<Errno> giveName(Tree& tree, HeldInode file, Spot spot, Finishing how) {
@@ -77,43 +82,32 @@ Task<Errno> giveName(Tree& tree, HeldInode file, Spot spot, Finishing how) {
         .link(file->ino, spot.directory->ino, name, tree.caller())
         .attach(kj::cp(file));
   };
-  auto linked = co_await makeInPlace(tree, spot, link);
+  auto linked = co_await makeInPlace(tree, spot, kj::mv(link));
   co_return linked.err();
 }
 
 }  // namespace
 
-std::string partName(const std::string& name, uint64_t mark) {
-  char number[17];
-  snprintf(number, sizeof number, "%016llx", static_cast<unsigned long long>(mark));
-  return "." + name.substr(0, kNameKept) + "." + number + kPartEnding;
+Task<Outcome<HeldInode>> makeInPlace(Tree& tree, Spot spot, MakeName make) {
+  if (!spot.inode) co_return co_await hold(tree.host(), make(spot.name));
+  co_return co_await makeThroughPart(tree, kj::mv(spot), kj::mv(make));
 }
 
-bool isPartName(std::string_view name) {
-  return name.starts_with(".") && name.ends_with(kPartEnding);
-}
-
-kj::Promise<Outcome<HeldInode>> makeInPlace(Tree& tree, const Spot& spot, MakeName make) {
-  if (!spot.inode) return hold(tree.host(), make(spot.name));
-  auto part = partOf(tree, spot);
-  return tree.host().toTheEnd<Outcome<HeldInode>>(renamePart(tree, part, spot, make(part.name)));
-}
-
-kj::Promise<Outcome<HeldInode>> linkInPlace(Tree& tree, const Spot& spot, InodeId file) {
-  return makeInPlace(tree, spot, [&](const std::string& name) {
-    return tree.vfs().link(file, spot.directory->ino, name, tree.caller());
-  });
-}
-
-kj::Promise<Outcome<HeldInode>> copySymlink(Tree& tree, const Spot& spot, const std::string& target,
-                                            uint32_t owner) {
-  auto make = [&](const std::string& name) {
-    return tree.vfs().symlink(spot.directory->ino, name, target, tree.caller());
+Task<Outcome<HeldInode>> linkInPlace(Tree& tree, const Spot& spot, InodeId file) {
+  auto link = [&tree, file, directory = spot.directory->ino](const std::string& name) {
+    return tree.vfs().link(file, directory, name, tree.caller());
   };
-  if (!linkCopyKeepsOwner(tree.caller().uid, owner, target)) return makeInPlace(tree, spot, make);
-  auto part = partOf(tree, spot);
-  return tree.host().toTheEnd<Outcome<HeldInode>>(
-      renamePart(tree, part, spot, make(part.name), owner));
+  return makeInPlace(tree, spot, kj::mv(link));
+}
+
+Task<Outcome<HeldInode>> copySymlink(Tree& tree, const Spot& spot, const std::string& target,
+                                     uint32_t owner) {
+  auto make = [&tree, target, directory = spot.directory->ino](const std::string& name) {
+    return tree.vfs().symlink(directory, name, target, tree.caller());
+  };
+  if (!linkCopyKeepsOwner(tree.caller().uid, owner, target))
+    return makeInPlace(tree, spot, kj::mv(make));
+  return makeThroughPart(tree, spot, kj::mv(make), owner);
 }
 
 Task<Errno> mayTake(Tree& tree, Spot spot, IfTaken ifTaken) {

@@ -7,20 +7,14 @@
 // Thread: the loop's.
 // Invariants:
 //   1. It has no name while it is written: dropping it, or a crash, leaves nothing. To replace a
-//      file it has a part name between two commands; only a crash there leaves that, whole.
+//      file it is a part (parts.h) between two commands; only a crash there leaves that, whole.
 //   2. Replacing is like writing in place: it needs the right to write the old file, whose owner,
 //      group, mode, access list and extended attributes stay, but for set-id bits and capabilities.
 //      It needs the right to write the directory too. Other hard links keep the old contents.
 
-#include "fuse-client/paths/tree.h"
-
-#include <string_view>
+#include "fuse-client/paths/parts.h"
 
 namespace dfs {
-
-std::string partName(const std::string& name, uint64_t mark);
-// What is not whole yet is called so: hidden, at most 255 bytes, another for each mark.
-bool isPartName(std::string_view name);
 
 enum class IfTaken {
   REFUSE,     // EXIST
@@ -52,16 +46,15 @@ Task<Outcome<Attr>> finishFile(Tree& tree, OpenFile& file, Spot spot, Finishing 
 // CHANGED: the spot expects something else; the file cannot get a name any more.
 // REQUIRES: its writes have been answered.
 
-using MakeName = kj::FunctionParam<kj::Promise<Outcome<Attr>>(const std::string& name)>;
-kj::Promise<Outcome<HeldInode>> makeInPlace(Tree& tree, const Spot& spot, MakeName make);
-// For link(), symlink() or mknod() in the spot's directory, called at once: what that makes displaces
-// what the spot has. EXIST: the spot was free and is not any more.
+using MakeName = kj::Function<kj::Promise<Outcome<Attr>>(const std::string& name)>;
+Task<Outcome<HeldInode>> makeInPlace(Tree& tree, Spot spot, MakeName make);
+// For link(), symlink() or mknod() in the spot's directory: what that makes displaces what the spot
+// has. EXIST: the spot was free and is not any more.
 
-kj::Promise<Outcome<HeldInode>> linkInPlace(Tree& tree, const Spot& spot,
-                                            InodeId file);  // likewise
+Task<Outcome<HeldInode>> linkInPlace(Tree& tree, const Spot& spot, InodeId file);  // likewise
 
-kj::Promise<Outcome<HeldInode>> copySymlink(Tree& tree, const Spot& spot, const std::string& target,
-                                            uint32_t owner);
+Task<Outcome<HeldInode>> copySymlink(Tree& tree, const Spot& spot, const std::string& target,
+                                     uint32_t owner);
 // As makeInPlace(). Where link_trust.h requires it, the copy has `owner` before it has that name.
 
 }  // namespace dfs

@@ -76,7 +76,7 @@ gateways can therefore run behind a load balancer, without sticky sessions. SIGT
 	Umask for new files and directories (022).
 
 *--keep-uploads* _TIME_
-	Remove a resumable upload that has been idle this long (24h). Use the same value on all gateways.
+	Remove a resumable upload that has been idle this long (24h), and an unfinished file that a dead gateway has left. Use the same value on all gateways.
 
 *--patience* _SECONDS_
 	How long a request waits for the cluster before it fails with 503 (20).

@@ -64,7 +64,8 @@ Any number of gateways can run behind a load balancer, without sticky sessions. 
 	Umask for new files and directories (022).
 
 *--keep-uploads* _TIME_
-	A multipart upload that begins on this gateway is removed this long after its last part (24h).
+	A multipart upload that begins on this gateway is removed this long after its last part (24h). So is an unfinished file that it leaves
+	when it dies.
 
 *--patience* _SECONDS_
 	How long a request waits for the cluster before it fails with 503 (20).

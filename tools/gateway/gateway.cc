@@ -9,6 +9,7 @@
 #include "tools/gateway/state/browser_logins.h"
 #include "tools/gateway/state/logins.h"
 #include "tools/gateway/state/multipart_uploads.h"
+#include "tools/gateway/state/part_records.h"
 #include "tools/gateway/state/uploads.h"
 
 #include <algorithm>
@@ -132,6 +133,7 @@ class RunningGateway final : public Gateway, private Probes {
     if (trustsClock)
       co_await removeUploadsBefore(state_, state_.nowSec() - int64_t(options_.uploadLifeSec));
     co_await removeExpiredMultipartUploads(state_, trustedSec);
+    co_await parts_.removeExpiredParts(trustedSec);
     co_await state_.prepare();
     co_await removeOrphanedTokens(state_);
     co_await removeEndedLogins(state_, trustsClock);
@@ -175,6 +177,7 @@ class RunningGateway final : public Gateway, private Probes {
   ClusterWatch cluster_{env_, *vfs_, options_.nameservers, options_.patienceMs,
                         groupMemoryFor(options_.nameservers)};
   State state_{host_};
+  PartRecords parts_{state_, options_.uploadLifeSec};
   Logins logins_{state_, options_.anonymous, options_.patienceMs};
   UserNames userNames_{env_.clock, logins_};
   DavLocks locks_{state_};

@@ -150,8 +150,9 @@ Task<MirrorGaps> GapFiller::install(MirrorGaps gaps) {
     }
     if (!replacement) continue;
     auto link = [&]() {
-      return linkInPlace(directory_.tree(), gap.spot, (*replacement)->ino)
-          .then([](const Outcome<HeldInode>& linked) { return linked.err(); });
+      kj::Promise<Outcome<HeldInode>> linking =
+          linkInPlace(directory_.tree(), gap.spot, (*replacement)->ino);
+      return linking.then([](const Outcome<HeldInode>& linked) { return linked.err(); });
     };
     auto err = co_await directory_.keepingMtime(gap.spot.directory, link);
     check(gap.path, err);

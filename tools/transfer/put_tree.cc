@@ -186,7 +186,8 @@ Task<void> Put::linkedFileTo(Spot to, std::string local, const Entry& entry) {
   auto err = Errno::OK;
   if (!to.inode || (*to.inode)->ino != ino) {
     co_await remote_.must(mayTake(remote_.tree(), to, IfTaken::UPDATE), entry.path);
-    auto made = co_await remote_.answered(linkInPlace(remote_.tree(), to, ino));
+    kj::Promise<Outcome<HeldInode>> linking = linkInPlace(remote_.tree(), to, ino);
+    auto made = co_await remote_.answered(kj::mv(linking));
     err = made.err();
   }
   if (err == Errno::OK) co_return progress_.skipped(static_cast<uint64_t>(entry.info.st_size));

@@ -309,19 +309,15 @@ def main(seed, rounds):
     rng.shuffle(faults)
     for victims in itertools.islice(itertools.cycle(faults), rounds):
         versions = play(rng, victims, gateways, versions)
-    files = {str(path.relative_to(HOME / "model")) for path in (HOME / "model").rglob("*") if not path.is_dir()}
-    hidden = {name for name in files if name.endswith(".dfs-part")}  # a gateway that is killed may leave one, whole
-    assert files - hidden == {key for key, version in zip(KEYS, versions) if version}, (files, versions)
-    for name in hidden:
-        data = (HOME / "model" / name).read_bytes()
-        assert data and data == contents(len(data)), f"{name} is not whole"
     left = gateways[0](["200"], "GET", "/model", query={"uploads": ""})
     for key, upload in zip(left.texts("Upload/Key"), left.texts("Upload/UploadId")):
         gateways[1](["204", "404 NoSuchUpload"], "DELETE", "/model/" + key, query={"uploadId": upload})
     deadline = now() + 3 * UPLOAD_LIFE  # what a killed gateway had half made or half removed must expire
-    while parts := os.listdir(ROOT / "c/mount1/.dfs/multipart"):
+    while parts := [path for shelf in ("multipart", "parts") for path in (ROOT / "c/mount1/.dfs" / shelf).glob("*")]:
         assert now() < deadline, f"uploads are left: {parts}"
         time.sleep(1)
+    files = {str(path.relative_to(HOME / "model")) for path in (HOME / "model").rglob("*") if not path.is_dir()}
+    assert files == {key for key, version in zip(KEYS, versions) if version}, (files, versions)
     for key in KEYS:
         gateways[0](["204"], "DELETE", "/model/" + key)
     gateways[1](["204"], "DELETE", "/model")

@@ -119,6 +119,52 @@ TEST(TreeHistories, AMoveByCopyThatIsDroppedAtAnyMomentLosesNothing) {
   EXPECT_GT(drops, 5U);
 }
 
+struct MemoryPartLog : PartLog {
+  kj::Promise<void> add(PartRecord record) override {
+    records[record.mark] = record;
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> remove(uint64_t mark) override {
+    records.erase(mark);
+    return kj::READY_NOW;
+  }
+  std::map<uint64_t, PartRecord> records;
+};
+
+TEST(TreeHistories, RemovingThePartsOfALivingMakerAtAnyMomentLosesNothing) {
+  TreeHistory h;
+  MemoryPartLog log;
+  h.host.usePartLog(&log);
+  TreeHost otherHost{h.client(1).process->env, h.vfs(1)};
+  Tree other{otherHost, {}};
+  uint32_t failures = 0;
+  for (bool moves : {false, true}) {
+    bool ended = false;
+    for (uint32_t us = 0; !ended; us += 200) {
+      for (const auto* path : {"top/from", "top/to"})
+        ASSERT_TRUE(h.end(h.tree.makeDirectories(path)).ok());
+      for (const auto* path : {"top/from/f", "top/from/g"})
+        ASSERT_EQ(h.end(h.upload(path, "old")), Errno::OK);
+      auto work = moves ? moveByCopyTo(h.tree, h.spot("top/from"), h.spot("top/to"), h.nobody)
+                        : h.upload("top/from/f", "new");
+      auto result = kj::Promise<Errno>(kj::mv(work)).fork();
+      ended = h.endsWithin(us, result.addBranch());
+      for (const auto& [mark, record] : std::map(log.records))
+        EXPECT_NE(h.end(removeAbandonedPart(other, record)), Errno::IO);
+      bool succeeded = h.get(result.addBranch()) == Errno::OK;
+      failures += !succeeded;
+      ASSERT_TRUE(h.done(10'000, h.host.idle()));
+      bool hasMoved = moves && succeeded;
+      ASSERT_EQ(h.contents(hasMoved ? "top/to/f" : "top/from/f"),
+                succeeded && !moves ? "new" : "old");
+      ASSERT_EQ(h.contents(hasMoved ? "top/to/g" : "top/from/g"), "old");
+      ASSERT_TRUE(log.records.empty()) << us;
+      ASSERT_EQ(h.end(removeTree(h.tree, h.spot("top"), h.nobody)), Errno::OK);
+    }
+  }
+  EXPECT_GT(failures, 0U);
+}
+
 TEST(TreeHistories, ADeepTreeWithAPolicyInsideIsRemoved) {
   TreeHistory h;
   h.nest("top/inner", kTreeDepthMax + 5);

@@ -7,13 +7,14 @@ namespace dfs::gateway {
 namespace {
 
 const char* shelfName(Shelf which) {
-  static constexpr const char* kNames[] = {"tokens",   "locks",  "uploads",   "turns",
-                                           "accounts", "logins", "multipart", "keys"};
+  static constexpr const char* kNames[] = {"tokens", "locks",     "uploads", "turns", "accounts",
+                                           "logins", "multipart", "keys",    "parts"};
   return kNames[static_cast<int>(which)];
 }
 
 bool mayBeMissing(Shelf which) {  // an upgraded cluster lacks it, and may be too full to make it
-  return which == Shelf::ACCOUNTS || which == Shelf::LOGINS || which == Shelf::KEYS;
+  return which == Shelf::ACCOUNTS || which == Shelf::LOGINS || which == Shelf::KEYS ||
+         which == Shelf::PARTS;
 }
 
 }  // namespace
@@ -107,7 +108,7 @@ Task<void> State::write(Shelf which, Record record, uint32_t byUid) {
   auto make = [&](const std::string& name) {
     return tree_.vfs().symlink(place.directory->ino, name, text, rootOnBehalfOf(byUid));
   };
-  co_await must(makeInPlace(tree_, place, make));
+  co_await must(makeInPlace(tree_, place, kj::mv(make)));
 }
 
 Task<void> State::erase(Shelf which, std::string name, uint32_t byUid) {

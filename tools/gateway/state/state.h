@@ -21,7 +21,8 @@ enum class Shelf {
   ACCOUNTS,
   LOGINS,
   MULTIPART,
-  KEYS
+  KEYS,
+  PARTS
 };  // TURNS is a file
 
 inline Caller rootOnBehalfOf(uint32_t uid) {  // the audit log names that user

@@ -28,8 +28,12 @@ Task<Turn> takeTurn(State& state, std::vector<std::string> subjects, uint64_t pa
   co_return kj::mv(turn);
 }
 
+std::string subjectOf(InodeId directory, const std::string& name) {
+  return std::to_string(directory.value) + "/" + name;
+}
+
 std::string subjectOf(const Spot& spot) {
-  return std::to_string(spot.directory->ino.value) + "/" + spot.name;
+  return subjectOf(spot.directory->ino, spot.name);
 }
 
 }  // namespace dfs::gateway

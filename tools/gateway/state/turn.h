@@ -13,6 +13,7 @@ using Turn = OpenFile;
 Task<Turn> takeTurn(State& state, std::vector<std::string> subjects, uint64_t patienceMs);
 // All of them, in an order that is the same for everybody. 503 when the time is over.
 
+std::string subjectOf(InodeId directory, const std::string& name);
 std::string subjectOf(const Spot& spot);
 
 }  // namespace dfs::gateway
