@@ -2,7 +2,7 @@
 # The hidden files of a gateway that dies while it replaces or moves something expire, and their space returns. Those of a living one stay.
 . "$(dirname "$0")/../lib.sh"
 . "$here/lib/s3.sh"
-up --stores 2 --replicas 2 --mounts 1
+up --stores 2 --replicas 2 --mounts 2
 make_s3_home
 install -d -o 1500 -g 1500 "$D/bucket" "$D/single"
 "$DFS" policy set "$D/single" --replicas 1 --yes > /dev/null
@@ -12,7 +12,8 @@ head -c 100k /dev/urandom > "$ROOT/data"
 
 parts() { find "$D" -name '*.dfs-part' -prune; }
 has_parts() { [ -n "$(parts 2> /dev/null)" ]; }
-is_tidy() { ! has_parts && [ -z "$(ls "$M1/.dfs/parts")" ]; }
+has_records() { [ -n "$(ls "$M1/.dfs/parts")" ]; }
+is_tidy() { ! has_parts && ! has_records; }
 put_all() { # REPETITIONS
   local n urls=()
   for ((n = 0; n < $1; ++n)); do urls+=(-T "$ROOT/data" "$URL/bucket/key[1-16]"); done
@@ -34,14 +35,15 @@ put_all 3 || fail "a PUT fails"
 until_true 10 is_tidy || fail "finished uploads have left: $(parts) $(ls -l "$M1/.dfs/parts")"
 kill "$GATEWAY"
 wait "$GATEWAY"
-for _ in $(seq 20); do
-  serve s3 one --keep-uploads 1s
-  put_all 200 &
-  sleep "0.$((RANDOM % 5 + 5))"
-  kill_gateway
-  ! has_parts || break
-done
-has_parts || fail "no gateway was killed between a link and its rename"
+serve s3 one --keep-uploads 1s
+ls "$M2/home/bucket" > /dev/null
+dev stop mount2 > /dev/null # the links wait until it has dropped that listing
+put_all 1 &
+until_true 10 has_records || fail "no hidden name is recorded"
+sleep 0.5
+kill_gateway
+dev cont mount2 > /dev/null
+until_true 30 has_parts || fail "the gateway was not killed between a link and its rename"
 expect_tidied
 for n in $(seq 16); do cmp "$D/bucket/key$n" "$ROOT/data"; done
 [ "$(find "$D/bucket" -mindepth 1 | wc -l)" = 16 ] || fail "there is more than the objects"
