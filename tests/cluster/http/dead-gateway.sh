@@ -76,7 +76,7 @@ install -d -m 700 -o 1600 "$(parts)/foreign"
 touch "$(parts)/foreign/file"
 serve s3 tidy --keep-uploads 1s
 until_true 60 grep -q 'may not remove' "$ROOT/c/log/tidy.log" || fail "no gateway looks at the copy"
-[ "$(cd "$(parts)" && find . -mindepth 1 | xargs)" = "./foreign ./foreign/file" ] || fail "not exactly the user's files were removed"
+[ "$(cd "$(parts)" && find . -mindepth 1 | paste -sd " ")" = "./foreign ./foreign/file" ] || fail "not exactly the user's files were removed"
 rm -r "$(parts)"
 
 say "a move that outlasts the lifetime"

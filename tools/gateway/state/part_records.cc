@@ -1,6 +1,6 @@
 #include "tools/gateway/state/part_records.h"
 
-#include "common/async/retry.h"
+#include "common/async/waiting.h"
 #include "tools/gateway/http/message.h"
 #include "tools/gateway/state/turn.h"
 
