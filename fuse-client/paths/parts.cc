@@ -1,5 +1,6 @@
 #include "fuse-client/paths/parts.h"
 
+#include "fuse-client/paths/directory_reader.h"
 #include "fuse-client/paths/recursive.h"
 
 #include <cstdio>
@@ -14,19 +15,19 @@ Errno okIfGone(Errno err) {
   return err == Errno::NO_ENT || err == Errno::STALE ? Errno::OK : err;
 }
 
-Task<Errno> removeForMaker(Tree& root, HeldInode directory, std::string name, uint32_t uid) {
-  auto spot = co_await root.spotIn(directory, name);
-  if (!spot.ok() || !spot->inode) co_return okIfGone(spot.err());
-  if (spot->inode->isDirectory()) {
-    // Not as root: a user can give this name to a tree that he has no right to empty.
-    Tree maker(root.host(), {.uid = uid, .gid = UINT32_MAX});
-    maker.deferLimit();
-    TreeObserver nobody;
-    auto err = co_await removeTree(maker, *spot, nobody, kAnyDepth);
+Task<Errno> emptyAsMaker(TreeHost& host, HeldInode part, uint32_t uid) {
+  // Not as root: a user can give this name to a tree that he has no right to empty. He owns all of a copy, so he needs no groups.
+  Tree maker(host, {.uid = uid, .gid = UINT32_MAX});
+  maker.deferLimit();
+  auto entries = co_await listDirectory(maker, part);
+  if (!entries.ok()) co_return entries.err();
+  TreeObserver nobody;
+  for (auto& entry : *entries) {
+    Spot spot{part, entry.name, entry.inode};
+    auto err = co_await removeTree(maker, spot, nobody, kAnyDepth);
     if (err == Errno::IO) co_return err;
   }
-  auto err = co_await root.remove(*spot);
-  co_return okIfGone(err);
+  co_return Errno::OK;
 }
 
 }  // namespace
@@ -60,7 +61,14 @@ Task<Errno> removeAbandonedPart(Tree& root, PartRecord record) {
   Spot taken{*directory, partName(record.target, ~record.mark), std::nullopt};
   auto err = co_await root.move(part, taken, /*replace=*/false);
   if (okIfGone(err) != Errno::OK && err != Errno::EXIST) co_return err;
-  co_return co_await removeForMaker(root, *directory, taken.name, record.uid);
+  auto spot = co_await root.spotIn(*directory, taken.name);
+  if (!spot.ok() || !spot->inode) co_return okIfGone(spot.err());
+  if (spot->inode->isDirectory()) {
+    err = co_await emptyAsMaker(root.host(), *spot->inode, record.uid);
+    if (err == Errno::IO) co_return err;
+  }
+  err = co_await root.remove(*spot);
+  co_return okIfGone(err);
 }
 
 }  // namespace dfs

@@ -4,10 +4,11 @@
 . "$here/lib/s3.sh"
 up --stores 2 --replicas 2 --mounts 2
 make_s3_home
-install -d -o 1500 -g 1500 "$D/bucket" "$D/single"
+install -d -o 1500 -g 1500 "$D/bucket"
+install -d -g 1600 -m 2770 "$D/single" # the user may write there only through a group
 "$DFS" policy set "$D/single" --replicas 1 --yes > /dev/null
 "$DFS" quota set "$D/bucket" 1G > /dev/null # so each link is a command of its own
-TOKEN=$(ask token create 1500:1500 --path /home 2> /dev/null)
+TOKEN=$(ask token create 1500:1500,1600 --path /home 2> /dev/null)
 head -c 100k /dev/urandom > "$ROOT/data"
 
 parts() { find "$D" -name '*.dfs-part' -prune; }
