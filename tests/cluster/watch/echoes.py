@@ -342,6 +342,9 @@ class Bystanders(Watched):
 class Storms(Watched):
     options = 'notify,recover=999'
 
+    def weaker_kind(self, kind, name):
+        return {'CREATE': 'ATTRIB', 'MOVED_TO': 'ATTRIB' if (self.other / name).is_dir() else 'MODIFY'}.get(kind)
+
     def check_storm(self, disturb, weaker_max=0):
         points = mount_points()
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -364,7 +367,7 @@ class Storms(Watched):
         told = {(event.kind.partition(',')[0], event.name) for event in self.inotify.events}
         due = {('CREATE', f'new{number}') for number in range(STORM)} | {('DELETE', f'new{number}') for number in range(1, STORM, 3)}
         due |= {('MOVED_TO', f'done{number}') for number in range(0, STORM, 3)}
-        weaker = {(kind, name) for kind, name in due - told if ({'CREATE': 'ATTRIB', 'MOVED_TO': 'MODIFY'}.get(kind), name) in told}
+        weaker = {(kind, name) for kind, name in due - told if (self.weaker_kind(kind, name), name) in told}
         if 0 < len(weaker) <= weaker_max:
             print('weaker events came for', weaker)
             due -= weaker
