@@ -45,10 +45,11 @@ Task<RenameGuard::Reply> RenameGuard::found(Asker by, EntryName name, Attr attr,
   auto reply = Reply::ENTRY;
   if (isDirectory ? isMovedDirectory : isSecondName || !others.empty()) {
     auto call = callers_.systemCall(by.tid);
-    // Where the call cannot be seen, only the lookup before this one suggests a rename.
+    // Where the call cannot be seen, only the lookup before this one suggests a rename. A wrong
+    // guess must be correctable, but a special file is opened without a request.
+    bool isSpecial = attr.kind != schema::Kind::FILE && attr.kind != schema::Kind::SYMLINK;
     bool mayRename = (call == SystemCall::UNSEEN || call == SystemCall::UNNUMBERED) &&
-                     isSecondName && attr.kind == schema::Kind::FILE &&
-                     last.standIns < kLookupsOfTarget &&
+                     isSecondName && !isSpecial && last.standIns < kLookupsOfTarget &&
                      by.at - last.answered <= kBetweenLookupsMax;
     if (!isRename(call)) others.clear();
     if (isSecondName) others.push_back(last.name);

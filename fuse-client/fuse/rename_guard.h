@@ -2,8 +2,8 @@
 // Keeps the kernel from deciding a rename by two lookups between which another mount has moved the file (V14).
 //
 // If it finds one inode under both names, it returns 0 without a request. So the second lookup is answered with a *stand-in*: a node of
-// its own, without a timeout, which is not counted and serves only that rename. Any other use of one fails with ESTALE, at which the
-// kernel repeats the lookup of most calls.
+// its own, without a timeout, which is not counted and serves only that rename. Any other use of one but READLINK fails with ESTALE, at
+// which the kernel repeats the lookup of most calls.
 //
 // Thread: the loop's. Owner: FuseOps; the arguments outlive it.
 

@@ -1,6 +1,6 @@
 """Two calls that change names, at the same instant on two mounts, must end as one of their two serial orders does on a local disk.
 
-    pairs.py LOCAL MOUNT1 MOUNT2 [--seed N] [--pairs N]
+    pairs.py LOCAL MOUNT1 MOUNT2 [--seed N] [--pairs N] [--both-rename NAME]
 
 Each round starts from a small tree, which either mount may have built and cached. Half of the rounds run the same call on both.
 """
@@ -122,6 +122,7 @@ def main():
     parser.add_argument('mounts', nargs=2)
     parser.add_argument('--seed', type=int, default=1)
     parser.add_argument('--pairs', type=int, default=500)
+    parser.add_argument('--both-rename', choices=NAMES)
     options = parser.parse_args()
     os.umask(0)
     pipes = []
@@ -135,6 +136,8 @@ def main():
         rng = random.Random(seed := seed + 1)
         first = draw(rng)
         calls = [first, first if rng.random() < 0.5 else draw(rng, first[1:])]
+        if options.both_rename:
+            calls = [('rename', options.both_rename, rng.choice(FILES + ABSENT))] * 2
         allowed = serial_outcomes(f'{options.local}/tree', calls)
         if allowed[0] == allowed[1] and (allowed[0][0] != ['ok', 'ok'] or rng.random() < 0.5):
             continue

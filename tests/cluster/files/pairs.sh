@@ -5,6 +5,23 @@ up --stores 1 --mounts 2 --replicas 1
 mkdir "$ROOT/local" "$M1/pairs"
 timeout 900 python3 "$here/files/pairs.py" "$ROOT/local" "$M1/pairs" "$M2/pairs" --seed "${SEED:-1}" --pairs "${PAIRS:-500}"
 
+if [ "$PROFILE" = container ]; then
+  say "a mount that cannot see its callers guesses at renames of symbolic links too, and these can be followed at once"
+  mkdir "$M1/links"
+  timeout 900 python3 "$here/files/pairs.py" "$ROOT/local" "$M1/links" "$M2/links" --pairs 150 --both-rename s
+  python3 - "$M1/links" "$M2/links" << 'END'
+import os, sys
+one, two = sys.argv[1:]
+uses = [lambda path: os.path.exists(path + '/inner'), os.readlink, os.path.islink, os.listdir, lambda path: not os.lchown(path, 0, 0)]
+os.makedirs(f'{one}/version/inner')
+for use in uses * 20:
+    os.symlink('version', f'{one}/next')
+    os.lstat(f'{two}/next')
+    os.rename(f'{one}/next', f'{one}/current')
+    assert use(f'{two}/current')
+END
+fi
+
 say "a rename between two links of one file does nothing, also after another mount has moved one"
 echo text > "$M1/a"
 ln "$M1/a" "$M1/b"
