@@ -4,10 +4,15 @@ namespace dfs {
 namespace {
 constexpr auto kWatchEvery = 50 * kj::MILLISECONDS;
 constexpr auto kLookEvery = 1 * kj::SECONDS;
+constexpr auto kUnseenPatience = 5 * kj::SECONDS;  // longer than a failover
 }
 
 InterruptWatch::InterruptWatch(fuse_req_t raw, Serving& serving, Kind kind)
-    : serving_(serving), kind_(kind), tid_(fuse_req_ctx(raw)->pid), place_(serving.open, tid_, serving.timer.now()) {
+    : serving_(serving),
+      kind_(kind),
+      tid_(fuse_req_ctx(raw)->pid),
+      began_(serving.timer.now()),
+      place_(serving.open, tid_, began_) {
   if (kind != Kind::CALL) {
     watch_ = kj::Promise<void>(watchUntold()).eagerlyEvaluate([](kj::Exception&& e) {
       KJ_LOG(ERROR, "the watch over a call without interrupts has failed", e);
@@ -33,16 +38,22 @@ void InterruptWatch::interrupted(fuse_req_t, void* self) {
   });
 }
 
+bool InterruptWatch::isDying() {
+  bool isGuess = tid_ == 0;
+  if (isGuess && serving_.timer.now() - began_ < kUnseenPatience) return false;
+  return serving_.callers.dying(tid_);
+}
+
 Task<void> InterruptWatch::watch() {
   // The signal that interrupts may be on its way still when INTERRUPT is here.
-  while (!serving_.callers.dying(tid_)) {
+  while (!isDying()) {
     co_await serving_.timer.afterDelay(kWatchEvery);
   }
   killed_.fulfiller->fulfill();
 }
 
 bool InterruptWatch::nobodyWaits() {
-  if (kind_ == Kind::CLOSE) return serving_.callers.dying(tid_);
+  if (kind_ == Kind::CLOSE) return isDying();
   // A thread that is gone has left its asynchronous calls, but no read-ahead, to its process.
   return serving_.callers.killed(tid_) || (kind_ == Kind::READ && serving_.callers.gone(tid_));
 }

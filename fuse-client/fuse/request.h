@@ -12,6 +12,8 @@
 //      SA_RESTART says. Of O_DIRECT the kernel waits deaf and sends no INTERRUPT: there the caller is
 //      watched from the second second on. Of a READ too: it may be read-ahead, for which nobody waits when
 //      the thread that began it is gone. Whoever else wants these pages asks for them himself.
+//      A caller of another PID namespace cannot be watched: after any signal, and in a close, it
+//      counts as killed once its call has taken 5 s.
 
 #include "common/async/background_tasks.h"
 #include "common/async/task.h"
@@ -111,11 +113,13 @@ class InterruptWatch {
   static void interrupted(fuse_req_t raw, void* self);
   Task<void> watch();
   Task<void> watchUntold();
+  bool isDying();
   bool nobodyWaits();
 
   Serving& serving_;
   const Kind kind_;
   const int32_t tid_;
+  const kj::TimePoint began_;
   const OpenRequests::Place place_;
   bool watching_ = false;
   kj::PromiseFulfillerPair<void> killed_ = kj::newPromiseAndFulfiller<void>();

@@ -199,6 +199,21 @@ TEST(FuseInterrupt, ADyingCallerIsLetGoAndItsWorkIsDropped) {
   EXPECT_FALSE(held->isWaiting());
 }
 
+TEST(FuseInterrupt, AnUnseenCallerIsLetGoOnlyIfItsCallHangs) {
+  for (bool hangs : {false, true}) {
+    World w;
+    w.kernel.who.pid = 0;
+    w.callers.doomed.insert(0);  // as ProcCallerStatus has it
+    auto held = w.vfs.attrs.hold();
+    auto asked = w.getattr(40);
+    w.kernel.settle();
+    w.kernel.interrupt(asked);
+    w.pass(hangs ? 5'100 : 4'900);
+    if (!hangs) held->fulfill(Outcome<Attr>(fileAttr(40)));
+    EXPECT_EQ(w.kernel.reply(asked).error, hangs ? EINTR : 0);
+  }
+}
+
 TEST(FuseInterrupt, OneThatOvertakesItsRequestCountsToo) {
   World w;
   auto held = w.vfs.attrs.hold();
