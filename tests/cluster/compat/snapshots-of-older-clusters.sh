@@ -26,3 +26,11 @@ snapshot rm "$M/t" first
 manifest "$M/t" | diff "$old.snapshot-first" -
 until_true 30 is_clean || fail "$(cat "$ROOT/fsck")"
 "$DFS" umount "$M"
+
+say "the first hold finalizes part of the upgrade, and says so"
+mkdir "$ROOT/again"
+tar --zstd -xf "$old.tar.zst" -C "$ROOT/again"
+"$DFS_MOUNT" "$M" --data "$ROOT/again" --log-file "$ROOT/m.log"
+ends_with 0 'finalized the upgrade in part.* from 7 to 16,.*does the rest' "$DFS" snapshot hold "$M/t" first
+ends_with 0 '^metadata format 16' "$DFS" upgrade status "$M"
+"$DFS" umount "$M"
