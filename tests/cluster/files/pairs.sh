@@ -20,6 +20,17 @@ for use in uses * 20:
     os.rename(f'{one}/next', f'{one}/current')
     assert use(f'{two}/current')
 END
+
+  say "such a link can be replaced at once: the kernel would not retry a symlink() whose lookup is refused"
+  for round in {1..20}; do
+    (
+      cd "$M2/links" # or the lookup of that directory would come between those of the two names
+      ln -s version "$M1/links/next$round"
+      test ! -e absent && readlink "next$round" > /dev/null
+      mv "$M1/links/next$round" "$M1/links/current$round"
+      ln -sfn other "current$round"
+    )
+  done
 fi
 
 say "a rename between two links of one file does nothing, also after another mount has moved one"
