@@ -221,7 +221,10 @@ class StoreBench {
       intent.block = idOf(n);
       if (hasFragments_) intent.record.label = fragmentLabel(n);
       co_await store_->prefetch(intent.block);
-      intent.record.layout.slots = {{parts().pool.take(block::kindFor(blockBytes_)), units}};
+      auto slot = parts().pool.take(block::kindFor(blockBytes_));
+      // Creates its file. A start would report a missing one as damage (B15).
+      if (!parts().segments.isOpen(slot)) co_await parts().segments.tryToOpen(slot);
+      intent.record.layout.slots = {{slot, units}};
       block::UnitAllocator::Claim none(parts().allocator, intent.block);
       auto err = co_await store().journal().append(intent, {}, none, block::LoggedUnits());
       KJ_REQUIRE(err == Errno::OK);
