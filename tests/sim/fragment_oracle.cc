@@ -27,7 +27,8 @@ FragmentOracle::FragmentOracle(SimCluster& cluster) : cluster_(cluster) {
         auto label = FragmentLabel::decode(state.label).value();
         blocks_[label.manifest.block].fragments.push_back({i, id, label});
       } else if (keeper.serves(id.chain()) && view_.chain(id.chain()) != nullptr &&
-                 keeper.epochOf(id.chain()) == view_.chain(id.chain())->epoch) {
+                 view_.chain(id.chain())->stateOf(keeper.self()) == MemberState::SERVING) {
+        // Whatever its epoch: the members hear of a new one at different times.
         blocks_[id].replicas.push_back({i, state, Manifest::decode(state.label)});
       }
     }

@@ -73,6 +73,19 @@ TEST(StripeHistories, H1ARepairKeepsFragmentsInDistinctZones) {
   for (const auto& [id, form] : storedForms(c)) EXPECT_EQ(form.survives.zones, 1);
 }
 
+TEST(ToleranceOracle, CountsAServingStoreThatHasNotHeardOfTheLatestEpoch) {
+  StripeHistory c(StripeHistory::shapeWith(3), 1);
+  auto block = c.block();
+  auto stores = c.chainStores();
+  auto epochAt = [&](uint32_t i) { return c.store(i).cold()->parts.keeper.epochOf(block.chain()); };
+  c.setRule({{2, 1}, 0});  // the chain gets a stripe, and so a new epoch
+  for (int step = 0; epochAt(stores.at(0)) == epochAt(stores.at(1)); ++step) {
+    ASSERT_LT(step, 10'000'000);
+    c.world.time.timer.afterDelay(10 * kj::MICROSECONDS).wait(c.world.scope);
+  }
+  EXPECT_EQ(storedForms(c).at(block).survives.disks, 1);
+}
+
 TEST(StripeHistories, Z8AScrubRepairsParity) {
   StripeHistory c(3, {2, 1});
   c.pass(5000);
