@@ -501,7 +501,9 @@ def who_looks_at_a_log_is_served_while_others_append(access=os.O_WRONLY | os.O_A
     os.close(fd)
     for t in threads:
         t.join()
-    assert looks >= 10, f'{looks} looks in 5 s'
+    # Counted in appends, which a slow disk delays as much as the looks. A look waits for two turns of at most 100 appends (G11).
+    appends = os.stat(a).st_size // 4096
+    assert 0 < appends <= 300 * looks, f'{looks} looks during {appends} appends'
 
 
 def appends_through_the_page_cache_are_whole_and_starve_nobody():
