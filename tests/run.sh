@@ -1,11 +1,11 @@
 #!/bin/bash
 # Builds DFS and tests it: sudo ./tests/run.sh
 #
-#   tests/run.sh                 what CI runs: linters, unit tests under ASan+UBSan, the simulator, the core scripts on real clusters
+#   tests/run.sh                 what CI runs: linters, unit tests, the simulator and the core scripts on real clusters
 #   tests/run.sh changed [BASE]  what the edits since commit BASE can affect, in a fast build; by default those not yet committed
-#   tests/run.sh full            the first form, with more seeds, the cluster scripts of tier full, and the other profiles
+#   tests/run.sh full            also all unit tests under ASan+UBSan, slow histories, more seeds, tier full and the other profiles
 #   tests/run.sh quick           sources, unit tests and a few seeds; needs no root and installs nothing
-#   tests/run.sh unit            the unit tests alone
+#   tests/run.sh unit            the unit tests alone, under ASan+UBSan
 #   tests/run.sh one NAME [P]    one cluster script (under profile P), coherence check, Suite.Test, test program, seed-N or fuzz-TARGET
 #   tests/run.sh release         all of the below, broken rules and Debian 13; resumes where it was stopped, or with --restart starts over
 #   tests/run.sh workloads       what full leaves out: compilers, databases, fio, archivers, mirrors under faults
@@ -20,7 +20,7 @@
 #   tests/run.sh long [N]        what takes too long for each run: tests/cluster/long
 #   tests/run.sh fuzz [S]        the parsers of outside input under libFuzzer, all at once for S seconds (600)
 #
-# SEEDS=N: how many seeds of each kind the simulator runs (20; full: 40). docs/testing.md has the details.
+# SEEDS=N: how many seeds of each kind the simulator runs (8; full: 40). docs/testing.md has the details.
 # Ends with "N passed, N failed, N skipped"; non-zero if any failed.
 set -uo pipefail
 export LC_ALL=C.UTF-8
@@ -95,13 +95,15 @@ fuzz_targets() { # SECONDS
 # What the clusters of the tests are made of, and what is run on them.
 cluster_parts=(dfs_programs dfs-csi man dfs_posix_tests dfs_posix_differential dfs_test_drive)
 
+check_tables() { check_table && check_slow_histories; }
+
 static_checks() { # NAME...: these need no build
   local name part='sources and tooling'
   for name; do
     case $name in
       affected) check affected python3 tests/runner/affected.py --check ;;
       sources | docs | releases) check "$name" python3 "tests/check-$name.py" ;;
-      table) check table check_table ;;
+      table) check table check_tables ;;
       rules) check rules tests/sim/broken_rules.sh --check ;;
       *) check "$name" timeout 600 "tests/runner/${name}_test.sh" ;;
     esac
@@ -128,8 +130,7 @@ run_threads() {
     --gtest_repeat=10 '--gtest_filter=MountThreads.*'
 }
 
-build_programs() { built release "${cluster_parts[@]}"; }
-run_clusters() { build_programs && cluster_tests "$@"; }
+run_clusters() { built release "${cluster_parts[@]}" && cluster_tests "$@"; }
 
 beside() { # FUNCTION COMMAND...: FUNCTION only computes, in the time that COMMAND leaves. Fails if FUNCTION does
   (
@@ -150,8 +151,14 @@ man_pages() { part='sources and tooling' check "man pages" python3 tests/check-m
 
 compute_for_ci() {
   linters &
+  run_histories_and_seeds release "${SEEDS:-8}" "$(without_slow_histories)"
+  wait
+}
+
+compute_for_full() {
+  linters &
   run_cold_histories_under_asan
-  run_histories_and_seeds release "$SEEDS"
+  run_histories_and_seeds release "${SEEDS:-40}"
   wait
 }
 
@@ -165,25 +172,35 @@ compute_for_release() {
   true # failures are recorded
 }
 
-quick_checks() { # some use real timers, so they do not run at idle priority
+build_with_unit_tests() { built release "${cluster_parts[@]}" dfs_tests; }
+
+# The next two use real timers, so they do not run at idle priority.
+quick_checks_for_ci() { # A second build of everything would take a quarter of the run, so only common/ gets sanitizers
+  static_checks runner rebuild version
+  built asan dfs_common_test && unit_jobs asan dfs_common_test | part='unit tests' side_by_side
+}
+
+quick_checks_for_full() {
   static_checks runner rebuild version
   run_unit
 }
 
-run_tiers() { # TIERS PROFILES
-  beside build_programs quick_checks || return
+run_tiers() { # ci|full TIERS PROFILES
+  beside build_with_unit_tests "quick_checks_for_$1" || return
+  unit_tests release
   man_pages build/release
-  clusters_beside compute_for_ci "$@"
+  clusters_beside "compute_for_$1" "${@:2}"
 }
 
-run_ci() { SEEDS=${SEEDS:-20} UNIT_SEEDS=2 COHERENCE_ROUNDS=${COHERENCE_ROUNDS:-300} run_tiers ci first; }
-run_full() { SEEDS=${SEEDS:-40} run_tiers ci,full usual; }
+run_ci() { UNIT_SEEDS=2 COHERENCE_ROUNDS=${COHERENCE_ROUNDS:-300} run_tiers ci ci first; }
+run_full() { run_tiers full ci,full usual; }
 
 run_release() { # [--restart]
   local sources docs
   sources=$(fingerprint ! -name '*.md') docs=$(fingerprint -name '*.md')
   open_record "$1"
-  build_programs && built asan dfs_tests || return
+  build_with_unit_tests && built asan dfs_tests || return
+  unit_tests release
   unit_tests asan
   static_checks runner rebuild version
   man_pages build/release

@@ -178,7 +178,11 @@ function(dfs_test name)
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
   # dfs_world: virtual time, simulated network and disks for every unit test.
   target_link_libraries(${name} PRIVATE dfs_world GTest::gtest GTest::gtest_main)
-  dfs_reuse_headers(${name})
+  if(DFS_SANITIZE OR DFS_FAST_BUILD)
+    dfs_reuse_headers(${name})
+  else()
+    dfs_unoptimised(${name}) # fully optimized, it would take longer to compile than to run
+  endif()
   add_test(NAME ${name} COMMAND ${name})
   if(NOT TARGET dfs_tests)
     add_custom_target(dfs_tests)

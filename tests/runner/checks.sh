@@ -26,7 +26,7 @@ check() { # NAME COMMAND...: its output comes when it ends. Fails if the command
     printf '%s\n' "$word $name" ${skips:+"$skips"} >&9
     [ -z "$passed_before" ] || [ "$word$skips" != passed ] || echo "$name" >> "$passed_before"
     printf '\n=== %s\n' "$1"
-    cat "$log"
+    if [ $word = passed ]; then grep -av ': info: audit: ' "$log"; else cat "$log"; fi # the simulator's daemons print thousands
     printf -- '--- %s: %s ' "$word" "$1"
     part=$part name=$1 awk -v start="$start" -v file="$results/times" 'END {
       printf "%s\t%.1f\t%.1f\t%.1f\t%s\n", ENVIRON["part"], start, start + $1, $2 + $3, ENVIRON["name"] >> file
@@ -83,6 +83,7 @@ interrupted() { # PID
   for pid in $(terminate_tree "$1"); do
     until has_exited "$pid"; do sleep 0.1; done
   done
+  report_times # these show why a run has hit a time limit
   exit 130
 }
 

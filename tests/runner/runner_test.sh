@@ -30,8 +30,8 @@ stub "$work/bin/id" 'echo 0'
 stub "$work/bin/unshare" 'exec "${@:2}"'
 stub "$work/bin/cmake" '[ ! -e "$work/broken" ]'
 for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,runner/{runner,rebuild,version}_test}.sh \
-  tests/cluster/{10-both,heavy,new,rare}.sh build/{asan,release}/tests/dfs_sim_{,cold_}test build/asan{,-gcc}/dfs_a_test \
-  build/tsan/{common/dfs_common_test,tests/dfs_fuse_tests_test}; do
+  tests/cluster/{10-both,heavy,new,rare}.sh build/{asan,release}/tests/dfs_sim_{,cold_}test build/{asan,asan-gcc,release}/dfs_a_test \
+  build/{asan,tsan}/common/dfs_common_test build/tsan/tests/dfs_fuse_tests_test; do
   stub "$path"
 done
 stub tests/cluster/http/guide.sh '# runs README.md'
@@ -48,22 +48,26 @@ stub tests/cluster/long/slow.sh '[ -e "$work/hang" ] || exit 0
   cleanup() { while read -r _ _ state _ < /proc/$!/stat && [[ $state != [TZ] ]]; do :; done; touch "$work/cleaned"; }
   trap cleanup EXIT; timeout 600 sleeper & wait'
 touch tests/cluster/{lib.sh,coherence.py} README.md
-mkdir build/asan{,-gcc}/test-sources
-echo "$PWD/a_test.cc" | tee build/asan{,-gcc}/test-sources/dfs_a_test > /dev/null
+mkdir build/{asan,asan-gcc,release}/test-sources
+echo "$PWD/a_test.cc" | tee build/{asan,asan-gcc,release}/test-sources/dfs_a_test > /dev/null
 echo 'TEST_F(Suite, Claim) {' > a_test.cc
+echo Suite.Claim > tests/runner/slow_histories.txt
 printf '%s\n' '10-both ci - default,single sync' 'heavy workloads - default -' 'rare full 90 default -' 'long/* long - default -' \
   '* ci - default -' > tests/cluster/tiers.txt
 
 echo "tiers, profiles and skips"
 run 0
-called '10-both.sh default' 'new.sh default' lint 'dfs_sim_test .*Simulator.ColdSteps' 'dfs_sim_cold_test .*StripeHistories'
-not_called '10-both.sh single' '10-both.sh sync' rare heavy slow
+called '10-both.sh default' 'new.sh default' lint 'dfs_sim_test .*Simulator.ColdSteps' 'dfs_sim_test .*=-Simulator.*:Suite.Claim$' dfs_common_test
+not_called '10-both.sh single' '10-both.sh sync' rare heavy slow dfs_sim_cold_test 'cmake .*asan.* dfs_tests'
+said '^--- passed: release dfs_a_test'
 [ "$(grep -om1 '^dfs_a_test\|^unshare' "$work/calls")" = dfs_a_test ] || fail "the unit tests do not come first"
 said ' 0 failed, 4 skipped$'
 said '^skipped: absent: no fio'
 run 0 full
-called '10-both.sh default' '10-both.sh single' new rare lint dfs_a_test dfs_sim_test
-not_called '10-both.sh sync' heavy slow
+called '10-both.sh default' '10-both.sh single' new rare lint 'dfs_sim_test .*=-Simulator.\*UnderFaults$' 'dfs_sim_cold_test .*StripeHistories'
+not_called '10-both.sh sync' heavy slow 'dfs_sim_test .*Suite.Claim'
+said '^--- passed: release dfs_a_test'
+said '^--- passed: asan dfs_a_test'
 [[ $(. tests/runner/cluster.sh; cluster_jobs ci,full usual) == rare* ]] || fail "the longest script does not start first"
 run 0 sync
 called '10-both.sh sync'
@@ -111,6 +115,7 @@ kill $!
 ! wait $! || fail "an interrupted run has passed"
 [ -e "$work/cleaned" ] || fail "a test outlives the run"
 [ ! -e "$work/hung-up" ] || fail "a test got SIGHUP, which can kill its cleanup"
+said '^the whole run '
 called dfs_a_test 'on-debian.sh trixie short'
 run 1 release
 called slow '10-both.sh sync' heavy dfs_sim_test 'dfs_fuzz --target' 'broken_rules.sh Y1'
@@ -248,6 +253,12 @@ echo "a subject without a script in CI"
 sed -i '1i http/* full - default -' tests/cluster/tiers.txt
 run 1 one table
 sed -i 1d tests/cluster/tiers.txt
+
+echo "a slow history that does not exist"
+echo Suite.Gone >> tests/runner/slow_histories.txt
+run 1 one table
+said 'no test is named Suite.Gone'
+sed -i '$d' tests/runner/slow_histories.txt
 
 echo "a row without a script"
 run 0 one table

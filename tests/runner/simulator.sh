@@ -31,11 +31,21 @@ seed_jobs() { # PRESET PROGRAM SEEDS KIND...: from seed 1, in pieces
 
 simulator_built() { part='build simulator' prerequisite "build $1 simulator" build "$@"; } # PRESET PROGRAM
 
-run_histories_and_seeds() { # PRESET SEEDS
+slow_histories() { grep -v '^#' tests/runner/slow_histories.txt; }
+without_slow_histories() { { echo '-Simulator.*UnderFaults'; slow_histories; } | paste -sd :; } # a filter for history_jobs
+
+check_slow_histories() {
+  local name
+  for name in $(slow_histories); do
+    gtest_sources "$name" > /dev/null || { echo "slow_histories.txt: no test is named $name"; return 1; }
+  done
+}
+
+run_histories_and_seeds() { # PRESET SEEDS [FILTER]
   simulator_built "$1" dfs_sim_test || return
   {
     seed_jobs "$1" dfs_sim_test "$2" "${seed_kinds[@]}"
-    history_jobs "$1" dfs_sim_test 16 # each piece must end within its time limit on a slow machine, perhaps at idle priority
+    history_jobs "$1" dfs_sim_test 16 "${3:-}" # each piece must end within its time limit on a slow machine, perhaps at idle priority
   } | part=simulator side_by_side
 }
 
