@@ -118,9 +118,14 @@ function(dfs_unoptimised name)
 endfunction()
 
 # dfs_reuse_headers(TARGET): gives it the precompiled headers. With sanitizers or DFS_FAST_BUILD, only the targets in which tests spend
-# their time are optimised.
+# their time are optimised. Otherwise all are but the unit tests, which would take longer to compile than to run.
 function(dfs_reuse_headers name)
-  if(DFS_TESTS AND (DFS_SANITIZE OR DFS_FAST_BUILD) AND NOT name MATCHES "^dfs_(common|world|raft|(meta|block)(_test)?)$")
+  if(DFS_SANITIZE OR DFS_FAST_BUILD)
+    string(REGEX MATCH "^dfs_(common|world|raft|(meta|block)(_test)?)$" optimized ${name})
+  elseif(NOT name MATCHES "_test$")
+    set(optimized TRUE)
+  endif()
+  if(DFS_TESTS AND NOT optimized)
     dfs_unoptimised(${name})
   else()
     target_precompile_headers(${name} REUSE_FROM dfs_schema)
@@ -178,11 +183,7 @@ function(dfs_test name)
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
   # dfs_world: virtual time, simulated network and disks for every unit test.
   target_link_libraries(${name} PRIVATE dfs_world GTest::gtest GTest::gtest_main)
-  if(DFS_SANITIZE OR DFS_FAST_BUILD)
-    dfs_reuse_headers(${name})
-  else()
-    dfs_unoptimised(${name}) # fully optimized, it would take longer to compile than to run
-  endif()
+  dfs_reuse_headers(${name})
   add_test(NAME ${name} COMMAND ${name})
   if(NOT TARGET dfs_tests)
     add_custom_target(dfs_tests)
