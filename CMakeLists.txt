@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25...4.4)
 
 include(packaging/cmake/choose_compiler.cmake)
-project(dfs VERSION 0.12.0 LANGUAGES C CXX)
+project(dfs VERSION 0.13.0 LANGUAGES C CXX)
 
 # g++ 12 silently miscompiles common forms of co_await, and g++ 14 crashes on them.
 if(NOT (CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND

@@ -14,7 +14,7 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 17;    // nameserver/meta/upgrade.cc has what each is
+inline constexpr uint32_t kNameStoreFormat = 18;    // nameserver/meta/upgrade.cc has what each is
 inline constexpr uint32_t kFirstUseFormatMax = 16;  // only `dfs upgrade finalize` goes beyond it
 inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
 inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
@@ -63,6 +63,8 @@ enum class Feature : uint8_t {
   FORCED_DRAINS,
   ORDERED_LINKS,
   ACCESS_IN_COMMITS,
+  SAFETY_RECORDS,
+  BLOCK_DEVICE_MOUNTS,
 };
 
 constexpr uint32_t firstFormatWith(Feature feature) {
@@ -111,6 +113,9 @@ constexpr uint32_t firstFormatWith(Feature feature) {
     case Feature::ORDERED_LINKS:
     case Feature::ACCESS_IN_COMMITS:
       return 17;
+    case Feature::SAFETY_RECORDS:
+    case Feature::BLOCK_DEVICE_MOUNTS:
+      return 18;
   }
   return UINT32_MAX;
 }

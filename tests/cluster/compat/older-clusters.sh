@@ -23,7 +23,7 @@ for cluster in "$old"/*.tar.zst; do
     cmp - "${cluster%.tar.zst}.snapshot-first" || fail "$(basename "$data"): its snapshot differs"
   if [ -e "${cluster%.tar.zst}.past" ]; then
     (cd "$ROOT/m" && sha256sum --quiet -c "${cluster%.tar.zst}.past") || fail "$(basename "$data"): its past differs"
-  elif [[ $cluster = */@(61c3086|8b234eb|3d8cc01|30f7c33|05f85fe|f44967d|3826aba|87d5919|1abd27b|31c22db|696f545)-* ]]; then
+  elif [[ $cluster = */@(61c3086|8b234eb|3d8cc01|30f7c33|05f85fe|f44967d|3826aba|87d5919|1abd27b|31c22db|696f545|9cc607d)-* ]]; then
     [ -d "$ROOT/m/.snap" ] || fail "$(basename "$data"): its history is switched off"
   else
     ends_with 0 "not kept.*dfs keep" "$DFS" status "$ROOT/m"

@@ -34,7 +34,7 @@ upgrade() { # ARCHIVE
 
 declare -A running # side by side: each waits for the sessions that were killed
 for archive in "$here"/../compat/*-killed.tar.zst; do
-  [[ $archive != */@(3d8cc01|05f85fe|696f545)-* ]] || continue # these have totals already
+  [[ $archive != */@(3d8cc01|05f85fe|696f545|9cc607d)-* ]] || continue # these have totals already
   upgrade "$archive" &
   running[$archive]=$!
 done
