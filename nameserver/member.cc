@@ -13,6 +13,12 @@ ClusterOptions clusterOptionsOf(const NameServerOptions& options, const Takeover
           options.resumeAfterMs};
 }
 
+bool isPolicyRecord(meta::Table table, Bytes key) {
+  if (table != meta::Table::META) return false;
+  auto kind = static_cast<meta::MetaKey>(meta::keyNumber(key, 0));
+  return kind == meta::MetaKey::POLICY || kind == meta::MetaKey::COLD_RULE;
+}
+
 }  // namespace
 
 Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator,
@@ -29,15 +35,17 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
       background(env.clock, sessions.upkeep(), surveys.oldData),
       blocks(env, kv, *cluster, surveys.damage, sessions.tails(), sessions.holes(),
              surveys.policies, surveys.cold),
+      findings(env.clock, queries, replicator, surveys.damage, surveys.policies),
       backups(env, kv, *cluster, *cluster, *cluster, options.backups,
               {[this]() { return sessions.reaper().awaitsBackup(); },
                [this](uint64_t index) { sessions.reaper().backedUp(index); }}),
-      admin(env, kv, queries, replicator, *cluster, sessions, blocks, backups,
+      admin(env, kv, queries, replicator, *cluster, sessions, blocks, findings, backups,
             {options.id, group.facts}),
       machines(env, queries, replicator, *cluster, sessions, rosterSync, group),
       observation(kv.observe([this](KvTable table, Bytes key, const kj::Maybe<Bytes>& next) {
         if (static_cast<meta::Table>(table) == meta::Table::CHAIN)
           cluster->chainWritten(ChainId(meta::keyNumber(key, 0)));
+        if (isPolicyRecord(static_cast<meta::Table>(table), key)) cluster->policyWritten();
         sessions.beforeWrite(static_cast<meta::Table>(table), key, next);
         surveys.beforeWrite(static_cast<meta::Table>(table), key, next);
       })) {}

@@ -30,6 +30,7 @@ struct Leader {
   Sessions sessions;
   BackgroundWork background;
   BlockScan blocks;
+  FindingsKeeper findings;
   Backups backups;
   Admin admin;
   Machines machines;

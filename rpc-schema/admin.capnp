@@ -60,10 +60,11 @@ interface Admin {
              storageClass :T.StorageClass) -> (err :T.Errno, text :Text);
   # A person's word about a store. text: what follows from it, or why not. BUSY: it would cost data or service, and needs `force`.
   enum Order { drain @0; cancelDrain @1; remove @2; maintain @3; endMaintenance @4; giveUpDisk @5; setReplicas @6; setClass @7; useClasses @8;
-               serveAlone @9; }
+               serveAlone @9; acceptProtection @10; }
   # setReplicas concerns the whole cluster: it takes `replicas` and no node. So does useClasses (J2), which takes nothing.
   # setClass corrects the `storageClass` of a store (J1). NOT_SUP, for these two: the name server or the metadata format is too old.
   # serveAlone takes no node either: each member that waits for a second one resumes its chain (C17).
+  # Nor does acceptProtection: it agrees to the failures that data survives on the present stores (H15).
   discard @11 (blocks :List(UInt64), kept :Bool) -> ();
   # Those of them are deleted that nothing names; those from before a leap (N6) only with `kept`. At most kBlocksPerReclaimMax.
   # With `kept`, the others lose their unreferenced tails (R7).

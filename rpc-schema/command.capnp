@@ -69,6 +69,9 @@ struct Command {
     setLoadLimit @41 :LoadLimit;
     # from format 15 on
     setPolicy @42 :SetPolicy;
+    # from format 18 on
+    setProtection @44 :List(Protection);  # replaces all entries (H15)
+    setFindings @45 :Findings;
   }
   precondition @40 :Precondition;  # ignored below format 11
   notes @43 :List(FileNote);       # at most kNotesPerCommandMax. They count only if the command succeeds
@@ -221,7 +224,8 @@ struct NoteHolders {
   added @0 :List(Holder);    # an inode has one lease holder: a new one replaces it
   removed @1 :List(Holder);
   complete @2 :Bool;         # from here on every holder is noted before it is told
-  struct Holder { ino @0 :UInt64; session @1 :UInt64; lock @2 :Bool; dataVersion @3 :UInt64; }
+  struct Holder { ino @0 :UInt64; session @1 :UInt64; lock @2 :Bool; dataVersion @3 :UInt64; suspended @4 :Bool; }
+  # suspended: this is no lease, but the record that the session has writes to replay (G17). Ignored below format 18.
   # dataVersion: of a removed lease, the count to store for the file (V13); 0: it allowed no writes. Ignored below format 13.
   # A lock on inode 0: the client of that session does not follow the leader (NameServer.attach).
 }
@@ -412,6 +416,17 @@ struct PutChains {
   stripes @4 :List(T.Stripe);  # all that `chains` have from now on. Ignored below format 16
   latecomers @5 :List(T.Latecomer);  # likewise. Ignored below format 17
 }
+
+struct Protection {
+  # The failures that data must survive if it has this many replicas, or else this code.
+  replicas @0 :UInt8;
+  code @1 :T.ErasureCode;
+  hostFailures @2 :UInt8;
+  zoneFailures @3 :UInt8;
+}
+
+struct Findings { hasDamagedFiles @0 :Bool; hasUnderReplicatedFiles @1 :Bool; }
+# What the block scan has found (R10).
 
 struct BeginTerm { term @0 :UInt64; name @1 :UInt64; graceSec @2 :UInt32; }
 # The first command of each leader: from here on the history is his (N6). graceSec: how long short-lived files are kept (P2); 0 in the logs

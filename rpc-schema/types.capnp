@@ -299,6 +299,8 @@ struct Node {
   machine @14 :Uuid;           # whose key it registered with last; set by the name server
   storageClass @15 :StorageClass;  # any: not known. A registration sets it only then (J1). Ignored below format 15
   dutyForced @16 :Bool;        # its drain may take the space of history (H14). From format 17 on
+  setAsideCount @17 :UInt64;   # the versions that it has set aside (C17). These two are ignored below format 18
+  setAsideBlocks @18 :List(UInt64);  # the blocks of the first ones. Views leave them out
 }
 
 struct View {
@@ -313,6 +315,6 @@ struct View {
   endedSessions @8 :List(UInt64);
   format @9 :UInt32;            # of the metadata, also in a delta; 0: below 9
   stripes @10 :List(Stripe);    # only for a store: all stripes of those of `chains` of which it is a member or a latecomer
-  latecomers @11 :List(Latecomer);  # likewise
+  latecomers @11 :List(Latecomer);  # likewise; Admin.view has those of all chains
   reservesSsds @12 :Bool;       # some policy names that class (H14); also in a delta
 }

@@ -122,6 +122,8 @@ NodeInfo fromWire(schema::Node::Reader r) {
                r.getDutyForced()};
   node.machine = fromWire(r.getMachine());
   node.storageClass = r.getStorageClass();
+  node.setAside.count = r.getSetAsideCount();
+  for (auto block : r.getSetAsideBlocks()) node.setAside.first.emplace_back(block);
   return node;
 }
 
@@ -144,6 +146,7 @@ void toWire(const NodeInfo& node, schema::Node::Builder b) {
   b.setDutySince(node.role.sinceSec);
   b.setDutyBytes(node.role.bytes);
   b.setMaintainedUntil(node.role.maintainedUntilSec);
+  b.setSetAsideCount(node.setAside.count);
 }
 
 void noteView(Env& env, const View& view) {

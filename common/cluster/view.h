@@ -79,6 +79,13 @@ struct NodeRole {
   bool operator==(const NodeRole&) const = default;
 };
 
+struct BlockSample {
+  // The number of some versions of blocks, and the blocks of the first few.
+  uint64_t count = 0;
+  std::vector<BlockId> first = {};
+  bool operator==(const BlockSample&) const = default;
+};
+
 struct NodeInfo {
   NodeId id;
   Uuid uuid;
@@ -93,6 +100,7 @@ struct NodeInfo {
   NodeRole role = {};
   MachineId machine = {};
   StorageClass storageClass = StorageClass::ANY;  // ANY: not known
+  BlockSample setAside = {};  // as it has last reported (C17); only name servers know the blocks
   bool operator==(const NodeInfo&) const = default;
 
   bool isIn(StorageClass wanted) const {  // all are in ANY; one of unknown class counts as a hard disk

@@ -144,6 +144,8 @@ CommandTraits traitsOf(schema::Command::Do::Reader what) {
     case Do::CHANGE_OFFSITE:
     case Do::SET_LOAD_LIMIT:
     case Do::SET_POLICY:
+    case Do::SET_PROTECTION:
+    case Do::SET_FINDINGS:
       return {};
   }
   return {};

@@ -2,6 +2,7 @@
 
 #include "common/base/identity.h"
 #include "common/base/limits.h"
+#include "nameserver/cluster/stripe_wire.h"
 #include "nameserver/meta/block_references.h"
 #include "nameserver/meta/history/past_queries.h"
 #include "nameserver/meta/policy_records.h"
@@ -68,7 +69,8 @@ class Admin::Server final : public schema::Admin::Server {
 };
 
 Admin::Admin(Env& env, ScannedKv& kv, Queries& queries, Replicator& replicator, Cluster& cluster,
-             Sessions& sessions, BlockScan& blocks, Backups& backups, AdminOptions options)
+             Sessions& sessions, BlockScan& blocks, FindingsKeeper& findings, Backups& backups,
+             AdminOptions options)
     : env_(env),
       kv_(kv),
       queries_(queries),
@@ -76,6 +78,7 @@ Admin::Admin(Env& env, ScannedKv& kv, Queries& queries, Replicator& replicator, 
       cluster_(cluster),
       sessions_(sessions),
       blocks_(blocks),
+      findings_(findings),
       backups_(backups),
       options_(kj::mv(options)),
       link_(kj::refcounted<Link>(*this)) {}
@@ -91,7 +94,14 @@ schema::Admin::Client Admin::client(const RpcCaller& caller) {
 
 Task<void> Admin::view(Ctx<schema::Admin::ViewParams, schema::Admin::ViewResults> context) {
   co_await replicator_.confirm();
-  toWire(queries_.view(), context.getResults().initView());
+  auto view = queries_.view();
+  auto reply = context.getResults().initView();
+  toWire(view, reply);
+  std::vector<const ChainInfo*> withLatecomers;
+  for (const auto& [id, chain] : view.chains) {
+    if (!chain.latecomers.empty()) withLatecomers.push_back(&chain);
+  }
+  setLatecomers(reply, withLatecomers);
 }
 
 Task<Outcome<InodeAttr>> Admin::resolvePath(Bytes path) {

@@ -9,6 +9,7 @@
 #include "nameserver/admin/group_status.h"
 #include "nameserver/backup/backups.h"
 #include "nameserver/blocks/block_scan.h"
+#include "nameserver/blocks/findings_keeper.h"
 #include "nameserver/cluster/cluster.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/raft/replicator.h"
@@ -32,7 +33,8 @@ struct AdminOptions {
 class Admin {
  public:
   Admin(Env& env, ScannedKv& kv, Queries& queries, Replicator& replicator, Cluster& cluster,
-        Sessions& sessions, BlockScan& blocks, Backups& backups, AdminOptions options);
+        Sessions& sessions, BlockScan& blocks, FindingsKeeper& findings, Backups& backups,
+        AdminOptions options);
   ~Admin() noexcept(false);
   KJ_DISALLOW_COPY(Admin);
 
@@ -97,6 +99,7 @@ class Admin {
   Cluster& cluster_;
   Sessions& sessions_;
   BlockScan& blocks_;
+  FindingsKeeper& findings_;
   Backups& backups_;
   const AdminOptions options_;
   const kj::TimePoint began_ = env_.clock.timer().now();

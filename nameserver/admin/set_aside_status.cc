@@ -54,9 +54,11 @@ void addSetAsideHealth(StoreAccess& cluster, Kv& kv, Queries& queries,
                        std::vector<HealthSentence>& all) {
   AffectedFiles setAside{kv, queries};
   AffectedFiles rolledBack{kv, queries};
+  std::string absent;
   for (auto& node : cluster.nodes()) {
     auto& name = cluster.view().nodes.at(node.id).name;
-    setAside.add(name, node.disk.setAside);
+    setAside.add(name, node.setAside);
+    if (node.setAside.count != 0 && !node.beating) absent += (absent.empty() ? "" : ", ") + name;
     rolledBack.add(name, node.disk.rolledBack);
   }
   if (setAside.blocks != 0) {
@@ -69,6 +71,10 @@ void addSetAsideHealth(StoreAccess& cluster, Kv& kv, Queries& queries,
                    "their other contents, and `dfs set-aside drop` ends this warning",
                    0});
     all.back().hide(setAside.pathsText());
+    if (!absent.empty()) {
+      all.back().advice += "; these commands need " + absent +
+                           " to be running, and `dfs give-up-disk NAME` declares a disk lost";
+    }
   }
   if (!rolledBack.paths.empty() || rolledBack.mayBeMore()) {
     all.push_back({false, "FILES_ROLLED_BACK",

@@ -148,6 +148,7 @@ std::vector<HealthSentence> Admin::health(std::vector<HealthSentence> sentences)
   addFailoverHealth(options_.group(), cluster_.view(), sentences);
   addSetAsideHealth(cluster_, kv_, queries_, sentences);
   blocks_.damage.amendHealth(sentences, blocks_.damage.hasFindings() && sessions_.hasMirrors());
+  findings_.addHealth(sentences);
   auto log = replicator_.status();
   if (log.full && log.members > 1) {
     sentences.push_back({true, "NAMES_FULL", "too few name servers have free disk space",

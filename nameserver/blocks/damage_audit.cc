@@ -122,6 +122,15 @@ size_t DamageAudit::count(std::set<InodeId> Result::*which) const {
   return static_cast<size_t>(std::unique(all.begin(), all.end()) - all.begin());
 }
 
+bool DamageAudit::hasDamagedFiles() const {
+  return std::ranges::any_of(results_, [](const auto& one) { return !one.second.files.empty(); });
+}
+
+bool DamageAudit::hasSeenAllChains() const {
+  return std::ranges::all_of(cluster_.view().chains,
+                             [this](const auto& one) { return checked_.contains(one.first); });
+}
+
 void DamageAudit::amendHealth(std::vector<HealthSentence>& all, bool hasMirrors) {
   size_t unchecked = 0;
   bool newlyLost = false, capped = false;

@@ -2,7 +2,7 @@
 // Counts the files that have lost bytes (B5). Where the scan finds a block shorter at the head than
 // its row, or a store reports it lost, the audit asks what each serving member can read of it.
 //
-// Nothing is stored. It has a chain scanned when its lost blocks change, and repeatedly while it has
+// Its results are in memory. It has a chain scanned when its lost blocks change, and repeatedly while it has
 // damage. A chain that cannot be scanned keeps its last result.
 //
 // Thread: the loop's. Owner: BlockSurveys; what it is given outlives it.
@@ -23,6 +23,8 @@ class DamageAudit final : public BlockVisitor {
   void finish(ChainId chain) override;
 
   size_t damagedFiles() const { return count(&Result::files); }
+  bool hasDamagedFiles() const;
+  bool hasSeenAllChains() const;  // each has had a whole pass in this term
   bool hasFindings() const { return !results_.empty(); }
   bool suspects(const ChainInfo& chain) const;
   // False: a pass with its present members has found nothing lost, and no store reports a loss.

@@ -46,6 +46,7 @@ class PolicyAudit final : public BlockVisitor {
   Tick scannedUpTo();     // walks the view, so one result serves many directories
   bool isScanned(InodeId directory, Tick upTo) const;
   bool isScanned(Tick upTo) const { return upTo >= now_; }  // for all of them
+  bool hasSeenAllChains() { return !isActive_ || scannedUpTo() != 0; }  // once in this term
 
  private:
   struct Tally {

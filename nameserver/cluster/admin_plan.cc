@@ -72,7 +72,7 @@ struct AdminPlanner {
         auto& summary = stores.at(m.node);
         return m.node != node.id && m.state == MemberState::SERVING && summary.hasSoundCopyOf(of);
       };
-      bool isEmpty = own.counted && own.heldOf(id) == 0 && chain.stripes.empty() &&
+      bool isEmpty = own.alive && own.counted && own.heldOf(id) == 0 && chain.stripes.empty() &&
                      chain.stateOf(node.id).orDefault({}) == MemberState::SERVING;
       count += chain.stateOf(node.id) != nullptr && (countsEmpty || !isEmpty) &&
                std::none_of(chain.members.begin(), chain.members.end(), other);
@@ -96,6 +96,38 @@ struct AdminPlanner {
   }
 
   size_t dependentStripes() const { return stripesDependingOn(view, stores, node.id); }
+
+  std::string conflictWithMaintenance() const {
+    // Says why files would be unavailable without this store and those in maintenance, or is empty.
+    if (command.force || stores.at(node.id).gone) return "";
+    std::set<std::string> names;
+    auto note = [&](const auto& members) {
+      for (const auto& m : members) {
+        if (m.node != node.id && stores.at(m.node).isMaintained)
+          names.insert(view.nodes.at(m.node).name);
+      }
+    };
+    for (const auto& [id, chain] : view.chains) {
+      auto staysUp = [&, of = id](const ChainMember& m) {
+        const auto& other = stores.at(m.node);
+        return m.node != node.id && m.state == MemberState::SERVING && other.hasSoundCopyOf(of) &&
+               !other.isMaintained;
+      };
+      // An empty chain counts too, since it takes new blocks until the stores are stopped.
+      if (chain.stateOf(node.id) != nullptr && std::ranges::none_of(chain.members, staysUp))
+        note(chain.members);
+      if (!isInStripes(chain, node.id)) continue;
+      for (const auto& stripe : chain.stripes) {
+        if (StripeCondition(chain, stripe, stores).dependsOn(node.id, Maintained::ARE_DOWN))
+          note(stripe.members);
+      }
+    }
+    if (names.empty()) return "";
+    std::string others;
+    for (const auto& name : names) others += (others.empty() ? "" : ", ") + name;
+    return "some files would be unavailable without " + node.name + " during the maintenance of " +
+           others + ": end that first with `dfs node maintain " + *names.begin() + " --end`";
+  }
 
   AdminPlan drain() {
     bool isDraining = node.role.duty == Duty::DRAINING;
@@ -130,17 +162,21 @@ struct AdminPlanner {
                "maintenance lasts from a second to 30 days; drain a store that will be down for "
                "longer"}};
     }
-    auto last = stores.at(node.id).alive ? lastCopies(false) : 0;
+    // A store that has not registered with a new leader yet may well be running.
+    bool mayRun = !stores.at(node.id).gone;
+    auto last = mayRun ? lastCopies(false) : 0;
     if (last != 0 && !command.force) {
       return {{Errno::BUSY, node.name + " alone serves " + std::to_string(last) +
                                 " chains: their files would be unavailable while it is down"}};
     }
-    auto dependent = stores.at(node.id).alive ? dependentStripes() : 0;
+    auto dependent = mayRun ? dependentStripes() : 0;
     if (dependent != 0 && !command.force) {
       return {{Errno::BUSY, node.name + " is needed to read " +
                                 counted(dependent, "stripe", "stripes") +
                                 ": their cold data would be unavailable while it is down"}};
     }
+    if (auto conflict = conflictWithMaintenance(); !conflict.empty())
+      return {{Errno::BUSY, conflict}};
     node.role.maintainedUntilSec = nowSec + static_cast<int64_t>(command.seconds);
     return granted(node.name + " may be down until " + isoTime(node.role.maintainedUntilSec) +
                    " without being replaced");
@@ -204,8 +240,10 @@ struct AdminPlanner {
     }
     if (setAside != 0 && !command.force) {
       return {{Errno::BUSY, node.name + " keeps versions of blocks that no other store has: " +
-                                "extract or drop them with `dfs set-aside`"}};
+                                "extract or drop them with `dfs set-aside` while it runs"}};
     }
+    if (auto conflict = conflictWithMaintenance(); !conflict.empty())
+      return {{Errno::BUSY, conflict}};
     auto heir = std::find_if(stores.begin(), stores.end(),
                              [&](auto& s) { return s.first != node.id && s.second.alive; });
     std::vector<ChainInfo> chains;
@@ -252,7 +290,8 @@ struct AdminPlanner {
 
   AdminPlan giveUpDisk() {
     auto chains = chainsWaitingFor(view, node.id);
-    if (!stores.at(node.id).gone || chains.size() + dependentStripes() + uncomparedChains() == 0)
+    if (!stores.at(node.id).gone ||
+        chains.size() + dependentStripes() + uncomparedChains() + setAside == 0)
       return {{Errno::INVAL, "no data waits for the disk of " + node.name}};
     for (auto& chain : chains) chain = withAllThatIsLeft(chain);
     for (auto& [id, chain] : view.chains) {
@@ -261,6 +300,7 @@ struct AdminPlanner {
     }
     for (auto& chain : chains) forgetLatecomer(chain);
     node.incarnation = node.since = 0;  // its next registration is taken as it is
+    node.setAside = {};
     return granted("the last disk of " + node.name + " is given up", kj::mv(chains), true);
   }
 };
@@ -403,9 +443,7 @@ AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const 
   if (command.what == Order::SERVE_ALONE) return planServingAlone(view, registry);
   auto node = view.node(command.node);
   if (node == nullptr) return {{Errno::NO_ENT, "there is no such store"}};
-  auto store = registry.find(node->id);
-  auto setAside = store == nullptr ? 0 : store->diskState.setAside.count;
-  AdminPlanner of{command, view, pools, stores, nowSec, *node, setAside};
+  AdminPlanner of{command, view, pools, stores, nowSec, *node, registry.setAside(*node).count};
   switch (command.what) {
     case Order::DRAIN:
       return of.drain();

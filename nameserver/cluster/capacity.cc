@@ -69,7 +69,7 @@ Space spaceOfMembers(const View& view, const StoreRegistry& registry, const Pool
     auto liveness = registry.find(id);
     if (liveness != nullptr && liveness->space.total != 0) stores[id] = liveness->space;
     if (isGuest && stores.contains(id)) stores[id].reserve += stores[id].total / kBackgroundShare;
-    if (liveness == nullptr && node.online &&
+    if (!stores.contains(id) && node.online &&
         registry.nowMs() - registry.startMs() < kSpaceSettleMs)
       settled = false;
   }

@@ -73,12 +73,16 @@ Task<void> ChainController::step() {
     // Who is to serve first depends on free space too.
     auto isDown = [](auto& chain) { return chain.second.servingCount() == 0; };
     if (std::ranges::any_of(c_.view.chains, isDown)) c_.publisher.trigger.schedule();
+    co_await recordSetAside();
+    co_await protection_.update();
     co_await healing_.run();
     co_return;
   }
   if (!admission_.hasMore()) c_.publisher.trigger.clear();
 
   c_.registry.deregisterGone(c_.view);  // before anything is proposed
+  co_await recordSetAside();
+  co_await protection_.update();  // before a command or a registration can change the layout
   co_await commands_.executeQueued();
   co_await admission_.addNewStores();
   co_await adoptChains();
@@ -89,6 +93,7 @@ Task<void> ChainController::step() {
   admission_.refuseOlderDisks();
   arrivals = admission_.arrivals();
   co_await stripes_.distrustOlderDisks(arrivals);
+  co_await protection_.noteFirstZones(arrivals);
   co_await admission_.finishBatch();
   co_await writeEpochs();
   co_await createChains();
@@ -96,6 +101,20 @@ Task<void> ChainController::step() {
 
   c_.publisher.refresh();
   c_.publisher.checkFences();
+}
+
+Task<void> ChainController::recordSetAside() {
+  if (!supports(c_.view.format, Feature::SAFETY_RECORDS)) co_return;
+  std::vector<NodeInfo> changed;
+  for (const auto& [id, node] : c_.view.nodes) {
+    const auto& reported = c_.registry.setAside(node);
+    if (reported != node.setAside) changed.emplace_back(node).setAside = reported;
+  }
+  for (auto& node : changed) {
+    auto err = co_await c_.putNode(node);
+    KJ_REQUIRE(err == Errno::OK, "a node could not be written", node.name, nameOf(err));
+  }
+  if (!changed.empty()) c_.publisher.refresh();
 }
 
 Task<void> ChainController::adoptChains() {
@@ -243,6 +262,9 @@ bool ChainController::hasCompared(ChainId chain, Latecomer late) const {
   if (node == nullptr || node->role.duty == Duty::SUPERSEDED) return true;  // declared lost
   if (c_.registry.sampled(late.node) != Presence::ALIVE) return false;
   auto& store = *c_.registry.find(late.node);
+  // One record takes the place of the other, so the store is never without both.
+  bool isUnrecorded = node->setAside.count == 0 && c_.registry.setAside(*node).count != 0;
+  if (isUnrecorded && supports(c_.view.format, Feature::SAFETY_RECORDS)) return false;
   auto told = store.compared.find(chain);
   return !store.comparesLate || (told != store.compared.end() && told->second == late.epoch);
 }

@@ -24,6 +24,7 @@ class ChainController final : private kj::TaskSet::ErrorHandler {
   StoreCommands& commands() { return commands_; }
   StripeDriver& stripes() { return stripes_; }
   const Moves& moves() const { return healing_.moves(); }
+  const Protection& agreedProtection() const { return protection_.agreed(); }
   kj::Promise<void> advanceEpochs(EpochScope scope);  // as in Cluster
 
  private:
@@ -32,6 +33,7 @@ class ChainController final : private kj::TaskSet::ErrorHandler {
   void stepFailed(const kj::Exception& e);
   void taskFailed(kj::Exception&& exception) override;
 
+  Task<void> recordSetAside();
   Task<void> adoptChains();
   Task<void> reconfigureChains();
   std::vector<ChainId> chainsThatMayChange(const StoreSummaries& stores, const Arrivals& arrivals);
@@ -47,7 +49,8 @@ class ChainController final : private kj::TaskSet::ErrorHandler {
   StoreAdmission admission_{c_};
   StripeDriver stripes_{c_};
   HealingDriver healing_{c_, stripes_};
-  StoreCommands commands_{c_, admission_, healing_};
+  ProtectionKeeper protection_{c_};
+  StoreCommands commands_{c_, admission_, healing_, protection_};
   Waiters epochWaiters_;
   uint64_t epochRequests_ = 0;
   uint64_t requestForAllEpochs_ = 0;  // the number of the last one

@@ -50,6 +50,7 @@ class Step {
     moved |= partNeighbours();
     judgeOthers(moved);
     startSyncing();
+    forgetLatecomersInService();
     return finish(before);
   }
 
@@ -68,10 +69,14 @@ class Step {
   }
 
   void forgetCompared() {
-    // One that is among the last serving again, by a restore or a command, is compared by C5.
+    std::erase_if(next_.latecomers, [this](auto& late) { return report(late.node).hasCompared; });
+  }
+
+  void forgetLatecomersInService() {
+    // A restore or a command can make a latecomer one of the last serving members again. If the
+    // chain then resumes with it, its replicas are the chain's. Otherwise it still has to compare.
     std::erase_if(next_.latecomers, [this](auto& late) {
-      auto state = next_.stateOf(late.node).orDefault(MemberState::OFFLINE);
-      return report(late.node).hasCompared || state == MemberState::LAST_SERVING;
+      return takesUpdates(next_.stateOf(late.node).orDefault(MemberState::OFFLINE));
     });
   }
 
@@ -195,7 +200,7 @@ class Step {
       return false;
     for (auto& m : next_.members) {
       bool hadAll = (m.servedFrom == kUpToDate || behind(m)) && !report(m.node).otherDisk;
-      if (!own.awaitsNobody && (awaited(m) || hadAll))
+      if (!own.awaitsNobody && (awaited(m) || hadAll) && next_.latecomer(m.node) == nullptr)
         next_.latecomers.push_back({m.node, next_.epoch + 1});
     }
     serveWithout(lone);
@@ -226,7 +231,7 @@ class Step {
     auto rank = [&](const ChainMember* x) {
       auto& of = report(x->node);
       return std::tuple(behind(*x) ? UINT64_MAX : x->servedFrom - 1, behind(*x) && !of.canCompare,
-                        of.lacksRoom, of.incarnation, x->node);
+                        of.lacksRoom, next_.latecomer(x->node) != nullptr, of.incarnation, x->node);
     };
     auto& first = **std::min_element(back.begin(), back.end(),
                                      [&](auto a, auto b) { return rank(a) < rank(b); });

@@ -131,6 +131,22 @@ TEST(ChainRules, WhenAllHaveLostTheirMemoryTheFirstComparesWithTheOthersBeforeIt
   EXPECT_EQ(nextChain(unbroken, comparing({A, A})), chainOf({member(2, S, 1), member(1, Y)}, 6));
 }
 
+TEST(ChainRules, ALatecomerAmongTheLastServingKeepsItsRecordUnlessTheChainResumesWithIt) {
+  auto chain = chainOf({member(1, L, 0), member(2, L, 0)});
+  chain.latecomers = {{NodeId(1), 3}};
+  auto next = [&chain](const std::vector<Presence>& presences) {
+    auto all = comparing(presences);
+    for (auto& [id, report] : all) report.mayServeAlone = true;
+    return nextChain(chain, all);
+  };
+  EXPECT_EQ(next({G, G}), chain);
+  EXPECT_EQ(next({G, A}).latecomers, chain.latecomers);
+  // The other one leads the comparison, which may overwrite its replicas.
+  EXPECT_EQ(next({A, A}).members[0], member(2, Y));
+  EXPECT_EQ(next({A, A}).latecomers, chain.latecomers);
+  EXPECT_EQ(next({A, G}).latecomers, (std::vector<Latecomer>{{NodeId(2), 6}}));
+}
+
 TEST(ChainRules, ThoseThatWereStoppedCleanlyServeTogether) {
   auto chain = chainOf({member(1, L, 0), member(2, L, 0), member(3, L, 0)});
   auto all = comparing({A, R, G});

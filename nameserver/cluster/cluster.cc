@@ -71,7 +71,8 @@ void ClusterParts::addHealth(HealthPart part, std::vector<HealthSentence>& all) 
              : part == HealthPart::UPKEEP ? upkeep
                                           : classHealth;
   add(all, {view(), registry_, pools(), registry_.summaries(view()), controller_.moves(), options_,
-            env_.clock.wallTime().sec, controller_.stripes().survey()});
+            env_.clock.wallTime().sec, controller_.stripes().survey(),
+            controller_.agreedProtection()});
 }
 
 std::vector<HealthSentence> Cluster::health() {
@@ -96,6 +97,7 @@ std::vector<NodeStatus> ClusterParts::nodes() {
     status.silentMs = registry_.silentMs(id);
     status.latency = latencies[id];
     status.storageClass = node.storageClass;
+    status.setAside = registry_.setAside(node);
     auto store = registry_.find(id);
     if (store != nullptr) {
       if (node.storageClass == StorageClass::ANY) status.storageClass = store->reportedClass;

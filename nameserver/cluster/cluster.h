@@ -37,6 +37,7 @@ class Cluster : public Placement,
  public:
   virtual schema::Registry::Client registry(Origin caller) = 0;
   virtual void chainWritten(ChainId id) = 0;  // to the metadata: only such chains are read again
+  virtual void policyWritten() = 0;           // likewise: a directory's policy or cold rule
 
   virtual void addHealth(HealthPart part, std::vector<HealthSentence>& all) = 0;
   std::vector<HealthSentence> health();  // all parts

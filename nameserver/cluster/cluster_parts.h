@@ -30,6 +30,7 @@ class ClusterParts final : public Cluster {
   kj::Promise<void> viewAfter(uint64_t version) override { return publisher_.viewAfter(version); }
   void viewMayHaveChanged() override { publisher_.refresh(); }
   void chainWritten(ChainId id) override { state_->chainWritten(id); }
+  void policyWritten() override { state_->policyWritten(); }
   void writeView(uint64_t base, Audience audience, schema::View::Builder b) override {
     publisher_.write(base, audience, b);
   }

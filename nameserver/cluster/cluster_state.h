@@ -6,11 +6,14 @@
 #include "nameserver/cluster/pool.h"
 #include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/queries.h"
+#include "nameserver/meta/safety_records.h"
 #include "nameserver/raft/replicator.h"
 
 #include <algorithm>
 
 namespace dfs {
+
+using meta::ColdRulesInUse;
 
 class ClusterState {
  public:
@@ -24,6 +27,9 @@ class ClusterState {
   virtual View view() = 0;
   virtual void chainWritten(ChainId) {}
   virtual View changedView() { return view(); }  // may lack chains not written since the last call
+  virtual Protection agreedProtection() = 0;
+  virtual void policyWritten() {}
+  virtual const ColdRulesInUse& coldRules() = 0;  // may be outdated until policyWritten()
   virtual std::vector<SessionId> endedSessions() = 0;
   virtual std::vector<SessionId> unfencedSessions() = 0;
   virtual std::vector<std::pair<BlockId, BlockId>> blockRanges(SessionId session) = 0;
@@ -57,6 +63,16 @@ class QueriesState final : public ClusterState {
   View view() override { return queries_.view(); }
   void chainWritten(ChainId id) override { written_.insert(id); }
   View changedView() override { return queries_.viewWith(std::exchange(written_, {})); }
+  Protection agreedProtection() override {
+    auto store = queries_.store();
+    return meta::agreedProtection(store);
+  }
+  void policyWritten() override { coldRules_.reset(); }
+  const ColdRulesInUse& coldRules() override {
+    auto store = queries_.store();
+    if (!coldRules_) coldRules_ = meta::coldRulesInUse(store);
+    return *coldRules_;
+  }
   std::vector<SessionId> endedSessions() override { return queries_.endedSessions(); }
   std::vector<SessionId> unfencedSessions() override { return queries_.unfencedSessions(); }
   std::vector<std::pair<BlockId, BlockId>> blockRanges(SessionId session) override {
@@ -85,6 +101,7 @@ class QueriesState final : public ClusterState {
   Queries& queries_;
   Replicator& replicator_;
   std::set<ChainId> written_;
+  std::optional<ColdRulesInUse> coldRules_;
 };
 
 }  // namespace dfs

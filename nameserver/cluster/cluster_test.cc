@@ -164,6 +164,18 @@ TEST(Cluster, AfterAStartRoomIsToldWhenAllHaveRegisteredOrAfterAWhile) {
   EXPECT_GT(t.cluster->space({}).bytes, 0u);
 }
 
+TEST(Cluster, RoomIsNotToldWithoutAStoreWhoseChainsHaveMovedBeforeItRegistered) {
+  TestCluster t(3);
+  t.state.settings.replicas = 3;
+  for (uint64_t n : {1, 2, 3}) t.enroll(n);
+  t.run(1000);
+  t.daemons[3].running = false;
+  t.start();
+  t.enroll(1);
+  t.restart(2);
+  EXPECT_FALSE(t.cluster->space({}).settled);
+}
+
 TEST(Cluster, AfterAStartSilenceCountsOnlyAfterTheSettleTime) {
   TestCluster t(2);
   t.enroll(1);

@@ -64,12 +64,6 @@ struct ScrubReport {
   int64_t mendedAtSec = 0;
 };
 
-struct BlockSample {
-  // Likewise.
-  uint64_t count = 0;
-  std::vector<BlockId> first;
-};
-
 struct StoreDiskState {
   // Likewise.
   uint32_t format = 0;
@@ -77,7 +71,7 @@ struct StoreDiskState {
   std::string lastDamage;
   int64_t lastDamageAtSec = 0;
   bool isOutOfInodes = false, isOutOfDescriptors = false, isIndexDiskFull = false;
-  BlockSample setAside = {}, rolledBack = {};
+  BlockSample rolledBack = {};
 };
 
 struct StoreTraffic {
@@ -113,6 +107,7 @@ struct NodeStatus {
   std::optional<StoreTraffic> traffic;
   StoreDiskState disk = {};
   StorageClass storageClass = StorageClass::ANY;  // as recorded, or else as it reports
+  BlockSample setAside = {};                      // as it reports, or else as recorded
 };
 
 struct StripeOutlook {

@@ -146,8 +146,13 @@ class Healer {
     auto going =
         membersOf(chain, [&](auto& m) { return !isServing(m) && !state_.comes(chain, m); });
     going.push_back(leaver(chain, membersOf(chain, isServing)));
+    auto isMaintained = [this](NodeId id) { return state_.store(id).summary.isMaintained; };
     for (auto node : going) {
       if (without(sound, node).size() < chain.replicas) continue;
+      // The last copy that is not on a store in maintenance stays until that is over.
+      if (!std::ranges::all_of(sound, isMaintained) &&
+          std::ranges::all_of(without(sound, node), isMaintained))
+        continue;
       state_.leave(chain, node);
       std::erase_if(chain.members, [node](auto& m) { return m.node == node; });
     }

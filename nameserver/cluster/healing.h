@@ -38,6 +38,7 @@ enum class Obstacle {
   OTHERS_AWAY,
   FEW_HOSTS,      // no host without a fragment of the stripe has a store in service
   FEW_FRAGMENTS,  // too few are within reach to decode
+  MAINTENANCE,    // too many fragments would be on stores that may be stopped
 };
 
 struct Work {

@@ -81,6 +81,16 @@ struct HealingWorld {
   }
 };
 
+TEST(Healing, TheOnlyReplicaOutsideMaintenanceStaysUntilThatEnds) {
+  HealingWorld w("abc");
+  w.chain(1, {{1, SERVING}, {2, SERVING}, {3, SERVING}}, kGib);
+  w.node(2).role.duty = Duty::DRAINING;
+  w.store(1).isMaintained = w.store(3).isMaintained = true;
+  EXPECT_EQ(w.next(), "");
+  w.store(3).isMaintained = false;
+  EXPECT_EQ(w.next(), "1se 3se ");
+}
+
 struct HybridHealing : HealingWorld {
   // Odd stores are SSDs.
   explicit HybridHealing(const std::string& hosts) : HealingWorld(hosts) {

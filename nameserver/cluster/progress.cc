@@ -80,6 +80,9 @@ ObstacleWords wordsOf(Obstacle obstacle) {
     case Obstacle::FEW_FRAGMENTS:
       return {"too few fragments are within reach",
               "start the stores that are down; if they are gone for good: `dfs lost ls`"};
+    case Obstacle::MAINTENANCE:
+      return {"the stores that could take a fragment are in maintenance",
+              "end it with `dfs node maintain STORE --end`"};
     default:
       return {"", "wait"};
   }

@@ -54,8 +54,9 @@ bool noteReport(StoreLiveness& store, schema::Registration::Report::Reader told)
                      told.getOutOfInodes(),
                      told.getOutOfDescriptors(),
                      told.getIndexDiskFull(),
-                     sampleOf(told.getSetAside()),
                      sampleOf(told.getRolledBack())};
+  // An older daemon does not know of the versions on its disk.
+  if (store.comparesLate) store.setAside = sampleOf(told.getSetAside());
   std::vector<uint32_t> probes;
   for (auto us : told.getDiskProbesUs()) probes.push_back(us);
   store.lastDiskProbeUs = probes.empty() ? 0 : probes.back();

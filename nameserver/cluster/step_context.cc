@@ -53,7 +53,12 @@ Task<Errno> StepContext::putChains(std::vector<ChainInfo> chains, bool losesData
 
 Task<Errno> StepContext::putNode(const NodeInfo& node) {
   auto message = proposer.command();
-  toWire(node, message->getRoot<schema::Command>().getDo().initPutNode());
+  auto put = message->getRoot<schema::Command>().getDo().initPutNode();
+  toWire(node, put);
+  if (const auto& blocks = node.setAside.first; !blocks.empty()) {
+    auto list = put.initSetAsideBlocks(blocks.size());
+    for (uint32_t i = 0; i < list.size(); ++i) list.set(i, blocks[i].value);
+  }
   return proposeForErrno(proposer, kj::mv(message));
 }
 
@@ -62,6 +67,20 @@ Task<Errno> StepContext::putPoolSettings(uint8_t replicas, bool useClasses) {
   auto put = message->getRoot<schema::Command>().getDo().initPutChains();
   put.setReplicas(replicas);
   put.setUseClasses(useClasses);
+  return proposeForErrno(proposer, kj::mv(message));
+}
+
+Task<Errno> StepContext::putProtection(const Protection& protection) {
+  auto message = proposer.command();
+  auto list = message->getRoot<schema::Command>().getDo().initSetProtection(protection.size());
+  uint32_t i = 0;
+  for (auto [redundancy, failures] : protection) {
+    auto entry = list[i++];
+    entry.setReplicas(redundancy.replicas);
+    toWire(redundancy.code, entry.initCode());
+    entry.setHostFailures(failures.hosts);
+    entry.setZoneFailures(failures.zones);
+  }
   return proposeForErrno(proposer, kj::mv(message));
 }
 

@@ -28,6 +28,7 @@ struct StepContext {
   // After these the caller refreshes the view.
   Task<Errno> putNode(const NodeInfo& node);
   Task<Errno> putPoolSettings(uint8_t replicas, bool useClasses);  // 0, false: unchanged
+  Task<Errno> putProtection(const Protection& protection);
   Task<Errno> raiseFormat(uint32_t format);
 
   ChainInfo foundChain(ChainId id, NodeId finder);  // one that only this store knows (H6)

@@ -127,6 +127,7 @@ Task<void> StoreAdmission::addNewStores() {
     auto& node = fresh.emplace_back(pending.node);
     node.id = NodeId();
     node.online = true;
+    node.setAside = {};
     node.storageClass = c_.classToRecord(StorageClass::ANY, node.storageClass);
     node.role =
         c_.view.chains.empty() ? NodeRole() : NodeRole{Duty::FILLING, c_.clock.wallTime().sec};
@@ -192,6 +193,7 @@ Task<void> StoreAdmission::finishBatch() {
       auto node = pending.node;
       node.id = known->id;
       node.role = known->role;
+      node.setAside = known->setAside;
       node.storageClass = c_.classToRecord(known->storageClass, node.storageClass);
       node.online = true;
       if (node != *known) {

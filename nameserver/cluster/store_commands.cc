@@ -20,6 +20,11 @@ Task<void> StoreCommands::executeQueued() {
   for (; !queue_.empty(); queue_.pop_front()) {
     co_await c_.budget.spend(c_.view.chains.size());
     auto command = queue_.front().command;
+    if (command.what == schema::Admin::Order::ACCEPT_PROTECTION) {
+      auto reply = co_await protection_.accept(command.planOnly);
+      queue_.front().done->fulfill(kj::mv(reply));
+      continue;
+    }
     auto plan = planAdminCommand(command, c_.view, c_.publisher.pools(), c_.registry,
                                  c_.clock.wallTime().sec);
     auto reply = plan.reply;
@@ -29,8 +34,10 @@ Task<void> StoreCommands::executeQueued() {
       auto givenUp = plan.losesData ? plan.chains : std::vector<ChainInfo>();
       auto err = co_await write(kj::mv(plan));
       KJ_REQUIRE(err == Errno::OK, "an administrator's command could not be written", nameOf(err));
-      if (command.what == schema::Admin::Order::GIVE_UP_DISK)
+      if (command.what == schema::Admin::Order::GIVE_UP_DISK) {
+        c_.registry.liveness(command.node).setAside.reset();
         admission_.acceptOlderDisk(command.node);
+      }
       for (auto& chain : givenUp) endWaits(chain);
       co_await healing_.updateMoves();
     }

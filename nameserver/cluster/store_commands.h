@@ -8,6 +8,7 @@
 #include "common/async/background_tasks.h"
 #include "nameserver/cluster/admin_plan.h"
 #include "nameserver/cluster/healing_driver.h"
+#include "nameserver/cluster/protection_keeper.h"
 #include "nameserver/cluster/store_admission.h"
 
 #include <list>
@@ -16,8 +17,9 @@ namespace dfs {
 
 class StoreCommands final {
  public:
-  StoreCommands(StepContext& context, StoreAdmission& admission, HealingDriver& healing)
-      : c_(context), admission_(admission), healing_(healing) {}
+  StoreCommands(StepContext& context, StoreAdmission& admission, HealingDriver& healing,
+                ProtectionKeeper& protection)
+      : c_(context), admission_(admission), healing_(healing), protection_(protection) {}
   KJ_DISALLOW_COPY(StoreCommands);
 
   kj::Promise<AdminReply> submit(AdminCommand command);
@@ -36,6 +38,7 @@ class StoreCommands final {
   StepContext& c_;
   StoreAdmission& admission_;
   HealingDriver& healing_;
+  ProtectionKeeper& protection_;
   std::list<Queued> queue_;
   BackgroundTasks delayed_{"an administrator's command was dropped"};
 };

@@ -99,9 +99,9 @@ StoreSummaries StoreRegistry::summaries(const View& view) const {
     auto& summary = all[id];
     summary.alive = usable(node);
     summary.gone = presence(node) == Presence::GONE;
-    bool maintained = node.role.maintainedUntilSec != 0;
-    summary.lost = summary.gone &&
-                   (node.role.duty == Duty::SUPERSEDED || (tooLong(goneMs(id)) && !maintained));
+    summary.isMaintained = node.role.maintainedUntilSec != 0;
+    summary.lost = summary.gone && (node.role.duty == Duty::SUPERSEDED ||
+                                    (tooLong(goneMs(id)) && !summary.isMaintained));
     auto store = find(id);
     if (store == nullptr) continue;
     summary.counted = !store->counting;
@@ -119,6 +119,11 @@ StoreSummaries StoreRegistry::summaries(const View& view) const {
     for (auto& [other, sinceMs] : failure.apart) all[id].apart[other] = tooLong(nowMs() - sinceMs);
   }
   return all;
+}
+
+const BlockSample& StoreRegistry::setAside(const NodeInfo& node) const {
+  const auto* store = find(node.id);
+  return store != nullptr && store->setAside ? *store->setAside : node.setAside;
 }
 
 std::vector<NodeId> StoreRegistry::absentNamesakes(const View& view, const std::string& name,
@@ -163,7 +168,7 @@ uint64_t StoreRegistry::admit(NodeId node, const StoreSpace& space,
   auto before = std::exchange(store, StoreLiveness());
   store.latency = kj::mv(before.latency);
   store.awaitsNobodyIn = kj::mv(before.awaitsNobodyIn);
-  store.diskState.setAside = kj::mv(before.diskState.setAside);
+  store.setAside = kj::mv(before.setAside);
   store.registration = ++lastRegistration_;
   store.connected = true;
   store.lastBeatMs = store.fullSinceMs = clock_.bootMs();

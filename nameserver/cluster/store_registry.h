@@ -58,6 +58,7 @@ struct StoreLiveness {
   uint32_t lastDiskProbeUs = 0;
   ScrubReport scrub;
   StoreDiskState diskState;
+  std::optional<BlockSample> setAside;  // none: it has not reported to this leader
   std::optional<StoreTraffic> traffic;
   LatencySamples latency;  // outlives a registration: a slow store often loses it
   uint64_t beats = 0;
@@ -88,6 +89,7 @@ class StoreRegistry {
   uint64_t goneMs(NodeId node) const;        // since it was last healthy; 0: it is not GONE
   std::map<NodeId, StoreLatency> latencies(const View& view) const;  // of those not GONE
   StoreSummaries summaries(const View& view) const;
+  const BlockSample& setAside(const NodeInfo& node) const;  // as it reports, or else as recorded
   std::vector<NodeId> absentNamesakes(const View& view, const std::string& name,
                                       const std::string& host) const;  // not yet superseded
 

@@ -28,6 +28,7 @@ struct StoreSummary {
   int64_t fragmentBytesComing = 0;  // less those that leave; set from a plan of the stripes
   bool isUnverified = false;        // it may have bad copies in any chain (H13)
   StoreSpace space = {};            // all zeros: not known
+  bool isMaintained = false;        // it may be stopped at any moment (H3)
 
   uint64_t heldOf(ChainId chain) const { return held.of(chain); }
   bool hasSoundCopyOf(ChainId chain) const {

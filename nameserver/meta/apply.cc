@@ -16,6 +16,7 @@
 #include "nameserver/meta/preconditions.h"
 #include "nameserver/meta/quotas/quota.h"
 #include "nameserver/meta/record_cache.h"
+#include "nameserver/meta/safety_records.h"
 #include "nameserver/meta/snapshots/directory_settings.h"
 #include "nameserver/meta/snapshots/preimages.h"
 #include "nameserver/meta/state_machine.h"
@@ -126,6 +127,10 @@ Errno dispatch(Context& c, schema::Command::Reader command, Answer& out) {
       return setLoadLimit(c.store, dfs::fromWire(what.getSetLoadLimit()), c.now);
     case Do::SET_POLICY:
       return applySetPolicy(c, what.getSetPolicy());
+    case Do::SET_PROTECTION:
+      return applySetProtection(c.store, what.getSetProtection());
+    case Do::SET_FINDINGS:
+      return applySetFindings(c.store, what.getSetFindings());
   }
   KJ_FAIL_REQUIRE("the log holds a command that this version does not know",
                   (unsigned)what.which());

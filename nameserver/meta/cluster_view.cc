@@ -14,6 +14,7 @@ namespace {
 
 constexpr size_t kNodeTextBytesMax = 4096;
 constexpr uint32_t kAddressesMax = 64;
+constexpr size_t kSetAsideBlocksMax = 255;
 constexpr uint32_t kMembersMax = 64;
 constexpr uint32_t kChainsPerPutMax = 65536;
 constexpr uint32_t kChainIdMax = (1u << 24) - 1;
@@ -84,6 +85,8 @@ Errno applyPutNode(Context& c, schema::Node::Reader r, Answer& out) {
   auto node = fromWire(r);
   if (!c.store.supports(Feature::STORAGE_CLASSES)) node.storageClass = StorageClass::ANY;
   if (node.storageClass > StorageClass::HDD) return Errno::INVAL;
+  if (!c.store.supports(Feature::SAFETY_RECORDS)) node.setAside = {};
+  if (node.setAside.first.size() > kSetAsideBlocksMax) return Errno::INVAL;
   auto known = nodeOfStore(c.store, node.uuid);
   if (node.id && node.id != known) return Errno::INVAL;  // a store keeps its id, an id its store
   node.id = known;

@@ -80,6 +80,9 @@ enum class MetaKey : uint64_t {
   DATA_VERSION = 23,  // followed by a file
   SPARE_INODES = 24,  // followed by a machine (two numbers) and the last number of a range
   LOAD_LIMITS = 25,
+  SUSPENSION = 26,  // followed by a file
+  PROTECTION = 27,
+  FINDINGS = 28,
   ENFORCED_RULE = 30,  // followed by a directory
   HISTORY_GAP = 31,    // followed by a directory, or by 0 for their counter
   USES_CLASSES = 32,

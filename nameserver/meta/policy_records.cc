@@ -156,6 +156,17 @@ bool mayHoldBlocks(Store& store, InodeId ino) {
 
 // --- cold rules ---
 
+ColdRulesInUse coldRulesInUse(Store& store) {
+  ColdRulesInUse rules;
+  auto prefix = key(MetaKey::COLD_RULE);
+  for (auto at = store.from(Table::META, prefix); hasPrefix(*at, prefix); at->next()) {
+    InodeId directory(keyNumber(at->key(), 1));
+    rules.emplace(ownColdRule(store, directory).code,
+                  ownPolicy(store, directory).value_or(StoragePolicy()).replicas);
+  }
+  return rules;
+}
+
 bool hasColdRules(Store& store) {
   auto prefix = key(MetaKey::COLD_RULE);
   return hasPrefix(*store.from(Table::META, prefix), prefix);

@@ -12,6 +12,8 @@
 #include "common/base/storage_policy.h"
 #include "nameserver/meta/ancestors.h"
 
+#include <set>
+
 namespace dfs::meta {
 
 inline bool usesClasses(Store& store) {
@@ -53,6 +55,9 @@ StoragePolicy strongestOf(Store& store, const std::vector<StoragePolicy>& polici
 Errno setOwnPolicy(Store& store, InodeId directory, std::optional<StoragePolicy> policy);
 // NO_SPACE: kPoliciesMax. Its cold rule goes with its policy.
 
+using ColdRulesInUse = std::set<std::pair<ErasureCode, uint8_t>>;
+ColdRulesInUse coldRulesInUse(Store& store);
+// The code of each rule, with the replica count of its policy. It reads all rules.
 bool hasColdRules(Store& store);
 ColdRule ownColdRule(Store& store, InodeId directory);  // also of 0, which has none
 ColdRule coldRuleIn(Store& store, InodeId directory);   // that of the nearest policy

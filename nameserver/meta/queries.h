@@ -91,6 +91,7 @@ struct Holder {
   InodeId ino;
   SessionId session;
   bool lock = false;
+  bool isSuspension = false;  // it holds nothing, but has writes to replay (G17)
 };
 
 struct Counts {
@@ -145,6 +146,7 @@ class Queries {
   std::vector<Holder> holders();
   bool holdersComplete();              // no lease or lock is held that holders() does not list
   SessionId leaseHolder(InodeId ino);  // as noted; 0: nobody
+  std::vector<Holder> suspensions();
 
   bool isOrphan(InodeId ino);
   bool isUnnamed(InodeId ino);                                    // an orphan that never had a name

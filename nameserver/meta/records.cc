@@ -14,6 +14,7 @@ constexpr uint8_t kNodeWithRole = 2;
 constexpr uint8_t kNodeWithMachine = 3;
 constexpr uint8_t kNodeWithClass = 4;
 constexpr uint8_t kNodeDrainedByForce = 5;
+constexpr uint8_t kNodeWithSetAside = 6;
 constexpr uint8_t kChainWithPool = 2;
 constexpr uint8_t kChainWithStripes = 3;
 constexpr uint8_t kChainWithLatecomers = 4;
@@ -353,6 +354,10 @@ RecordBytes encodeNode(const NodeInfo& node) {
   bool plain = node.zone.empty() && node.role == NodeRole() && !node.machine && !hasClass;
   auto version = hasClass ? kNodeWithClass : node.machine ? kNodeWithMachine : kNodeWithRole;
   if (node.role.isForced) version = kNodeDrainedByForce;
+  if (node.setAside.count != 0) {
+    plain = false;
+    version = kNodeWithSetAside;
+  }
   Writer w(plain ? kVersion : version);
   w.u64(node.uuid.high).u64(node.uuid.low).u64(node.incarnation).u64(node.since);
   w.u8(node.online ? 1 : 0).text(node.host).text(node.name).text(node.http);
@@ -367,11 +372,16 @@ RecordBytes encodeNode(const NodeInfo& node) {
   w.u64(static_cast<uint64_t>(role.maintainedUntilSec));
   if (version >= kNodeWithMachine) w.u64(node.machine.high).u64(node.machine.low);
   if (version >= kNodeWithClass) w.u8(static_cast<uint8_t>(node.storageClass));
+  if (version >= kNodeWithSetAside) {
+    w.u8(role.isForced ? 1 : 0).u64(node.setAside.count);
+    w.u8(static_cast<uint8_t>(node.setAside.first.size()));
+    for (auto block : node.setAside.first) w.u64(block.value);
+  }
   return w.done();
 }
 
 NodeInfo decodeNode(NodeId id, Bytes value) {
-  Reader r(value, kNodeDrainedByForce);
+  Reader r(value, kNodeWithSetAside);
   NodeInfo node;
   node.id = id;
   node.uuid.high = r.u64();
@@ -392,6 +402,12 @@ NodeInfo decodeNode(NodeId id, Bytes value) {
   if (value[0] >= kNodeWithMachine) node.machine = {r.u64(), r.u64()};
   if (value[0] >= kNodeWithClass) node.storageClass = static_cast<StorageClass>(r.u8());
   node.role.isForced = value[0] == kNodeDrainedByForce;
+  if (value[0] >= kNodeWithSetAside) {
+    node.role.isForced = r.u8() != 0;
+    node.setAside.count = r.u64();
+    node.setAside.first.resize(r.u8());
+    for (auto& block : node.setAside.first) block = BlockId(r.u64());
+  }
   r.end();
   return node;
 }

@@ -28,6 +28,10 @@
 //  17: records the latecomers of chains (C17). A program that does not know of them would overwrite their replicas. Its commands
 //      may carry a scope of capabilities (A24), without which such a program would decide otherwise. Mounts may have queued links (D1),
 //      which such a leader would refuse. Commits may carry an access time (M11).
+//  18: records what earlier leaders kept only in memory: the versions that each store has set aside (C17), the files whose writes are
+//      suspended (G17), the protection that was agreed (H15), and the findings of the block scan (R10). A program that does not know
+//      of them could not read the record of such a store, and would apply the log differently. The leader writes them from its memory
+//      once the format has risen.
 //
 // A crash leaves the old form, or the new one: nothing is committed in between, and each step may be done again.
 

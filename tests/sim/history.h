@@ -1,6 +1,7 @@
 #pragma once
 // How a history begins, goes on and ends: a small cluster, its clients' files, and what befalls the servers.
 
+#include "common/cluster/versions.h"
 #include "tests/sim/sim_cluster.h"
 
 #include <gtest/gtest.h>
@@ -18,6 +19,24 @@ struct History : SimCluster {
   }
   template <typename T> T get(kj::Promise<T> promise, uint64_t ms = 60'000) {
     return KJ_REQUIRE_NONNULL(within<T>(ms, kj::mv(promise)), "it does not end");
+  }
+  void createWithFormat(uint32_t format) {
+    if (format == kNameStoreFormat) return create();
+    configureName = [](uint32_t, NameServerOptions& options) { options.newestFormat = false; };
+    create();
+    raiseFormat(format);
+  }
+  void raiseFormat(uint32_t format) {
+    auto& replicator = member(leader().value())->replicator();
+    auto command = dfs::newCommand(replicator.clock().wallTime());
+    command->getRoot<schema::Command>().getDo().setRaiseFormat(format);
+    get(replicator.propose(kj::mv(command)));
+    pass(3'000);
+  }
+  void restartNames() {
+    killNames();
+    startNames();
+    KJ_REQUIRE(passUntil([this]() { return leader().has_value(); }, 30'000));
   }
   Vfs& vfs(uint32_t i) { return *client(i).vfs; }
   Vfs::Created make(uint32_t i, const char* name) {

@@ -1,5 +1,6 @@
 #include "tests/sim/tolerance_oracle.h"
 
+#include "storaged/replica/replica_client.h"
 #include "tests/sim/fragment_oracle.h"
 
 #include <bit>
@@ -48,6 +49,13 @@ FailureTolerance promisedFor(Cluster& cluster, BlockId block, ErasureCode code) 
   return {outlook.diskFailures, outlook.hostFailures, outlook.zoneFailures};
 }
 
+bool isInUse(const View& view, std::pair<ErasureCode, uint8_t> form) {
+  return std::ranges::any_of(view.chains, [&form](const auto& one) {
+    const auto& chain = one.second;
+    return form.first ? chain.stripe(form.first) != nullptr : chain.replicas == form.second;
+  });
+}
+
 }  // namespace
 
 bool isBelow(FailureTolerance one, FailureTolerance other) {
@@ -83,12 +91,19 @@ void ToleranceOracle::sample() {
   auto leader = cluster_.leader();
   if (!leader) return;
   auto& cluster = *cluster_.member(*leader)->leader()->cluster;
+  std::erase_if(highestPromises_, [&](auto& one) { return !isInUse(cluster.view(), one.first); });
   if (!std::ranges::all_of(cluster.health(), &HealthSentence::notice)) return;
   std::map<std::pair<ChainId, ErasureCode>, FailureTolerance> promises;
   for (const auto& [id, form] : storedForms(cluster_)) {
     ++blocksChecked_;
     auto [promise, isNew] = promises.try_emplace({id.chain(), form.code});
-    if (isNew) promise->second = promisedFor(cluster, id, form.code);
+    if (isNew) {
+      auto now = promisedFor(cluster, id, form.code);
+      auto replicas = form.code ? 0 : cluster.view().chains.at(id.chain()).replicas;
+      auto& most = highestPromises_[{form.code, replicas}];
+      most = {now.disks, std::max(most.hosts, now.hosts), std::max(most.zones, now.zones)};
+      promise->second = most;
+    }
     if (!isBelow(form.survives, promise->second)) continue;
     auto since = shortSinceMs_[id] = before.contains(id) ? before[id] : nowMs;
     if (nowMs < since + kDetectionMs) continue;

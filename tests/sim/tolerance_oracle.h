@@ -1,6 +1,6 @@
 #pragma once
-// Checks that health is ok only while all data survives the failures that its policy promises. It looks into the stores, tries each
-// set of disks, machines and zones, and uses none of the product's counting.
+// Checks that health is ok only while all data survives the failures that its policy promises, or has promised before. It looks into the
+// stores, tries each set of disks, machines and zones, and uses none of the product's counting.
 //
 // Thread: the simulator's. Owner: SimCluster.
 
@@ -40,6 +40,8 @@ class ToleranceOracle {
   SimCluster& cluster_;
   uint64_t nextMs_ = 0, blocksChecked_ = 0;
   std::map<BlockId, uint64_t> shortSinceMs_;  // while health was ok
+  std::map<std::pair<ErasureCode, uint8_t>, FailureTolerance> highestPromises_;
+  // By code or replica count. No run that uses this oracle agrees to less.
   std::string violation_;
 };
 

@@ -54,6 +54,7 @@ constexpr CommandRow kCommands[] = {
     {"node remove", PathScope::CLUSTER, Consent::PLAN},
     {"node maintain", PathScope::CLUSTER},
     {"node resume", PathScope::CLUSTER},
+    {"node accept", PathScope::CLUSTER, Consent::PLAN},
     {"classes", PathScope::REPORT},
     {"classes on", PathScope::CLUSTER, Consent::ASK_OR_PLAN},
     {"group ls", PathScope::REPORT},

@@ -68,6 +68,17 @@ int resumeChains(const Where& where) {
   return reportOrder(answer, false);
 }
 
+int acceptProtection(const Where& where, bool planOnly) {
+  ClusterClient cluster(where);
+  auto request = cluster.admin().orderRequest();
+  request.setOrder(Order::ACCEPT_PROTECTION);
+  request.setPlanOnly(planOnly);
+  auto answer = cluster.ask(request.send());
+  if (answer.getErr() == Errno::NO_ENT)  // it looks for a store with the number 0
+    failCommand(kExitFailed, "this name server is too old for that, and records no protection");
+  return reportOrder(answer, planOnly);
+}
+
 }  // namespace
 
 int reportOrder(schema::Admin::OrderResults::Reader answer, bool planOnly, bool hintsAtYes) {
@@ -139,6 +150,12 @@ void addNode(Tool& tool) {
       ->add_flag("-y,--yes")
       ->description("Accepted, but not required");
   tool.setAction(resume, [&tool]() { return resumeChains(tool.where); });
+
+  auto* accept = node->add_subcommand(
+      "accept", "Agree that data survives fewer failures, after a machine or zone has left");
+  addClusterOptions(tool, accept, true)
+      ->add_flag("-y,--yes", asked->yes, "Proceed; without this only the plan is shown");
+  tool.setAction(accept, [&tool, asked]() { return acceptProtection(tool.where, !asked->yes); });
 }
 
 }  // namespace dfs

@@ -283,6 +283,17 @@ void badBlocks(std::vector<HealthSentence>& all, const View& view, const StoreRe
   }
 }
 
+void degradedProtection(std::vector<HealthSentence>& all, const HealthFacts& f) {
+  auto shortfalls = shortfallsOf(f.agreedProtection, f.view);
+  if (shortfalls.empty()) return;
+  all.push_back({false, "PROTECTION_DEGRADED",
+                 "the stores are on fewer machines or in fewer zones than they were",
+                 shortfallText(shortfalls), "data moves apart again once there are enough",
+                 "add a store on another machine, or in another zone; to agree to the lower "
+                 "protection, run `dfs node accept --yes`",
+                 0});
+}
+
 }  // namespace
 
 void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts) {
@@ -313,6 +324,7 @@ void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts) {
     }
   }
   stripeHealth(all, facts);
+  degradedProtection(all, facts);
   bool none = view.chains.empty();
   if (pool.width() < pool.replicas() || none) {
     auto wanted = std::max<size_t>(pool.replicas(), none ? facts.options.nodesExpected : 0);

@@ -2,6 +2,7 @@
 // What is not as it should be, and what the cluster is at, in sentences. Pure.
 
 #include "nameserver/cluster/pool.h"
+#include "nameserver/cluster/protection.h"
 #include "nameserver/cluster/store_registry.h"
 #include "nameserver/cluster/stripes/stripe_survey.h"
 
@@ -16,11 +17,12 @@ struct HealthFacts {
   const ClusterOptions& options;
   int64_t nowSec;  // of the clock on the wall
   StripeSurvey stripes = {};
+  Protection agreedProtection = {};
 };
 
 void storeHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // STORE_DOWN, STORE_EMPTY, STORE_DISK_OLDER, STORE_BROKEN, STORE_UNHEARD, STORE_SYNCING, STORE_FULL,
-// BLOCKS_LOST, BLOCKS_BAD, FEW_STORES; and those of the next two.
+// BLOCKS_LOST, BLOCKS_BAD, FEW_STORES, PROTECTION_DEGRADED; and those of the next two.
 
 void outageHealth(std::vector<HealthSentence>& all, const HealthFacts& facts);
 // CHAINS_WAITING, STORE_UNCOMPARED.

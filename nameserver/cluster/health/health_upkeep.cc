@@ -198,7 +198,11 @@ void replicasTogether(Sentences& all, const HealthFacts& f) {
     for (auto& member : chain.members) {
       if (member.state == MemberState::SERVING) serving.push_back(member.node);
     }
-    auto hasData = [&f, of = id](auto& m) { return f.summaries.at(m.node).heldOf(of) != 0; };
+    auto hasData = [&f, of = id](auto& m) {
+      // A new leader does not know yet what the stores hold.
+      const auto& store = f.summaries.at(m.node);
+      return store.heldOf(of) != 0 || (store.alive && !store.counted);
+    };
     if (spread.lack(serving, chain.replicas) == 0 || std::ranges::none_of(chain.members, hasData))
       continue;
     std::set<std::string> seen, shared;
@@ -223,7 +227,7 @@ void spaceOfHistory(Sentences& all, const HealthFacts& f) {
   constexpr uint64_t kToldMs = 86'400'000;
   auto isSettingAside = [&f](auto& entry) {
     const auto* store = f.registry.find(entry.first);
-    return store != nullptr && store->diskState.setAside.count != 0 &&
+    return store != nullptr && f.registry.setAside(entry.second).count != 0 &&
            store->space.usable() < store->space.total / kBackgroundShare;
   };
   bool hasRepaired = f.moves.tookHistoryMs && f.registry.nowMs() < *f.moves.tookHistoryMs + kToldMs;

@@ -103,7 +103,7 @@ std::vector<NodeId> StripeCondition::holders() const {
   return nodes;
 }
 
-bool StripeCondition::dependsOn(NodeId node) const {
+bool StripeCondition::dependsOn(NodeId node, Maintained maintained) const {
   auto isNeeded = [this](auto& m) {
     return m.isTarget || (m.mayHold() && !isComplete(m.position));
   };
@@ -113,7 +113,8 @@ bool StripeCondition::dependsOn(NodeId node) const {
   std::array<uint64_t, Positions().size()> held{};
   for (auto& m : members) {
     held.at(m.position) += m.bytes;
-    if (isNeeded(m) && (m.node == node || !m.store->alive)) whole.reset(m.position);
+    bool isDown = !m.store->alive || (m.store->isMaintained && maintained == Maintained::ARE_DOWN);
+    if (isNeeded(m) && (m.node == node || isDown)) whole.reset(m.position);
   }
   for (uint8_t p = 0; !isChecked() && p < code.width(); ++p) {
     if (held.at(p) < bytes) whole.reset(p);  // it may be half rebuilt

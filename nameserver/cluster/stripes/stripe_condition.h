@@ -12,6 +12,8 @@ bool isInStripes(const ChainInfo& chain, NodeId node);
 bool hasStripes(const View& view);
 size_t stripesDependingOn(const View& view, const StoreSummaries& stores, NodeId node);
 
+enum class Maintained : uint8_t { AS_THEY_ARE, ARE_DOWN };  // how stores in maintenance count
+
 struct StripeCondition {
   struct Member : StripeMember {
     const StoreSummary* store = nullptr;
@@ -40,7 +42,8 @@ struct StripeCondition {
   uint64_t bytesAt(NodeId node, uint8_t position) const;
   std::vector<NodeId> holders()
       const;  // of each listed position: its source, until the target is complete
-  bool dependsOn(NodeId node) const;  // without that store, some block may not be decodable
+  bool dependsOn(NodeId node, Maintained maintained = Maintained::AS_THEY_ARE) const;
+  // Without that store, some block may not be decodable.
 };
 
 }  // namespace dfs

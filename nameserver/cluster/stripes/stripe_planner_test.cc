@@ -78,6 +78,7 @@ struct StripeWorld {
       s.room = disk.bytes - std::min(disk.bytes, s.fragmentBytes + s.held.total());
       if (disk.hasReported) s.fragments = held;
       s.stripes = told;
+      s.isMaintained = view.nodes.at(id).role.maintainedUntilSec != 0;
     }
     return all;
   }
@@ -250,6 +251,19 @@ TEST(StripePlanner, OnlyASingleHostHoldsSeveralPositions) {
   EXPECT_EQ(one.plan.survey.together, 1u);
   one.settle();
   EXPECT_EQ(one.hostsOf(one.first()), 3u);
+}
+
+TEST(StripePlanner, OnlyARepairPutsMoreFragmentsThanTheParityOnStoresInMaintenance) {
+  StripeWorld w({2, 1}, "abc", 1);
+  w.encode();
+  w.add("d").role.maintainedUntilSec = w.node(2).role.maintainedUntilSec = 1;
+  w.node(3).role.duty = Duty::DRAINING;
+  w.settle();
+  EXPECT_EQ(w.places(4), 0U);
+  EXPECT_EQ(w.plan.healing.ofStore[NodeId(3)].why, Obstacle::MAINTENANCE);
+  w.setLost(NodeId(3), true);
+  w.settle();
+  EXPECT_EQ(w.places(4), 1U);
 }
 
 TEST(StripePlanner, RebuildingWaitsForAHostAndIsLimited) {

@@ -52,6 +52,11 @@ bool StripeStores::Slot::collidesWith(const StripeStore& store) const {
 Obstacle StripeStores::Slot::obstacleTo(const StripeStore& store) const {
   if (collidesWith(store)) return Obstacle::FEW_HOSTS;
   if (store.summary.apart.contains(chain.head().orDefault(NodeId()))) return Obstacle::APART;
+  auto isMaintained = [](const StripeStore* one) { return one->summary.isMaintained; };
+  bool isRepair = !state.isEmpty && state.degraded()[position];
+  if (isMaintained(&store) && !isRepair &&
+      std::ranges::count_if(otherTargets, isMaintained) >= state.code.parity)
+    return Obstacle::MAINTENANCE;
   auto missing = missingAt(store);
   if (missing == 0) return Obstacle::NONE;
   if (store.summary.room < store.comingBytes + missing + kBlockBytes) return Obstacle::NO_ROOM;

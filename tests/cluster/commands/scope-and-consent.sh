@@ -35,12 +35,12 @@ declare -A selecting=(
   ['security prepare']=home ['security on']=home ['security rotate']=home ['security phrase']=home ['security token']=home
   ['security recover']=home ['node class']='store1 ssd home' ['node drain']='store1 home' ['node remove']='store1 home'
   ['node maintain']='nothing home' ['node resume']=./home ['classes on']=home ['group lead']='nothing home'
-  ['group remove']='nothing home' ['group recover']=home ['upgrade finalize']=home ['scrub start']=./home
+  ['node accept']=./home ['group remove']='nothing home' ['group recover']=home ['upgrade finalize']=home ['scrub start']=./home
   ['limit set']='--user 1501 --ops 1000 home' ['limit rm']='--user 1501 home' ['token revoke']='--user 1501:1501 home'
   ['serve http']='home --listen 127.0.0.1:0' ['serve s3']='home --listen 127.0.0.1:0'
 )
 declare -A planning=(
-  [replicas]='1 .' [fsck]='--repair .' ['node drain']='store2 .' ['node remove']='store2 . --force'
+  [replicas]='1 .' [fsck]='--repair .' ['node drain']='store2 .' ['node remove']='store2 . --force' ['node accept']=.
   ['machine revoke']='laptop .' ['machine remove']='laptop .' ['group remove']='name3 .' ['trash purge']=.
   [locks]='--break home/alice/f' ['policy apply']=. [load]="$ROOT/dump --data $ROOT/loaded --phrase-file $ROOT/phrase"
   # These need a state that their own tests set up.

@@ -69,6 +69,8 @@ on host1 "timeout 1 dfs leave --yes" || true
 says host1 "$(documented docs/machines.md '^dfs leave --yes')" 'has left'
 on host1 "! pgrep ^dfs- && ! grep '^[^#]' /etc/fstab && ! systemctl is-enabled dfs-storaged"
 says "$other" "dfs machine ls" '^host1 .*revoked'
+reports "$other" PROTECTION_DEGRADED # it was the only machine of its zone
+says "$other" "dfs node accept --yes" '0 zones instead of 1'
 reports "$other" FEW_NAMESERVERS
 on "$spare" "$(on "$other" "dfs status" | grep -o 'dfs join [^ ]* --with-nameserver')" > /dev/null
 settles "$other"

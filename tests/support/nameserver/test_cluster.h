@@ -14,6 +14,8 @@ struct FakeState final : public ClusterState, public Replicator {
   // Applies at once what the module proposes.
   View now;
   PoolSettings settings;
+  Protection protection;
+  ColdRulesInUse rules;
   bool leads = true;
   bool confirmsHang = false;
   bool proposalsFail = false;
@@ -44,6 +46,8 @@ struct FakeState final : public ClusterState, public Replicator {
   Moment moment() override { return {leap, 1, 11, 100}; }
   uint64_t viewVersion() override { return now.version; }
   View view() override { return now; }
+  Protection agreedProtection() override { return protection; }
+  const ColdRulesInUse& coldRules() override { return rules; }
   std::vector<SessionId> endedSessions() override { return ended; }
   std::vector<SessionId> unfencedSessions() override { return unfenced; }
   std::vector<std::pair<BlockId, BlockId>> blockRanges(SessionId) override {
@@ -94,6 +98,11 @@ struct FakeState final : public ClusterState, public Replicator {
       settings.usesClasses = settings.usesClasses || c.getPutChains().getUseClasses();
       now.version += 1;
       putChains += 1;
+    } else if (c.isSetProtection()) {
+      protection.clear();
+      for (auto r : c.getSetProtection())
+        protection[{r.getReplicas(), fromWire(r.getCode())}] = {r.getHostFailures(),
+                                                                r.getZoneFailures()};
     } else if (c.isRaiseFormat()) {
       now.format = c.getRaiseFormat();
       now.version += 1;

@@ -1,0 +1,65 @@
+#include "nameserver/cluster/protection_keeper.h"
+
+#include "common/cluster/versions.h"
+
+#include <algorithm>
+
+namespace dfs {
+
+std::set<Redundancy> ProtectionKeeper::inUse() {
+  const auto& pools = c_.publisher.pools();
+  std::set<Redundancy> all{{pools.replicas()}};
+  for (auto policy : pools.settings().policies) all.insert({pools.replicas(policy.replicas)});
+  for (auto [code, replicas] : c_.state.coldRules())
+    all.insert({.code = ColdRule{code}.codeFor(pools.replicas(replicas))});
+  for (const auto& [id, chain] : c_.view.chains) {
+    if (chain.replicas != 0) all.insert({chain.replicas});
+    for (const auto& stripe : chain.stripes) all.insert({.code = stripe.code});
+  }
+  return all;
+}
+
+Task<void> ProtectionKeeper::update() {
+  if (c_.view.nodes.empty()) co_return;
+  if (seenVersion_ == c_.view.version && seenRules_ == c_.state.coldRules()) co_return;
+  co_await c_.budget.spend(c_.view.chains.size());
+  auto version = c_.view.version;
+  auto rules = c_.state.coldRules();
+  co_await write(raisedProtection(agreed_, inUse(), c_.view));
+  seenVersion_ = version;
+  seenRules_ = kj::mv(rules);
+}
+
+Task<AdminReply> ProtectionKeeper::accept(bool planOnly) {
+  auto shortfalls = shortfallsOf(agreed_, c_.view);
+  if (shortfalls.empty())
+    co_return AdminReply{Errno::OK, "all data has the protection that was agreed"};
+  AdminReply reply{Errno::OK, "health stops warning that " + shortfallText(shortfalls)};
+  if (planOnly) co_return reply;
+  KJ_LOG(WARNING, "by an administrator's command", reply.text);
+  co_await write(raisedProtection({}, inUse(), c_.view));
+  co_return reply;
+}
+
+Task<void> ProtectionKeeper::noteFirstZones(const Arrivals& arrivals) {
+  auto namesFirstZone = [this](const auto& one) {
+    return c_.view.nodes.at(one.first).zone.empty() && !one.second->node.zone.empty();
+  };
+  if (std::ranges::none_of(arrivals, namesFirstZone)) co_return;
+  auto next = agreed_;
+  for (auto& [redundancy, failures] : next) failures.zones = 0;  // until the next update()
+  for (const auto& one : shortfallsOf(agreed_, c_.view)) next[one.redundancy] = one.agreed;
+  co_await write(kj::mv(next));
+}
+
+Task<void> ProtectionKeeper::write(Protection next) {
+  seenVersion_ = 0;
+  if (next != recorded_ && supports(c_.view.format, Feature::SAFETY_RECORDS)) {
+    auto err = co_await c_.putProtection(next);
+    KJ_REQUIRE(err == Errno::OK, "the agreed protection could not be written", nameOf(err));
+    recorded_ = next;
+  }
+  agreed_ = kj::mv(next);
+}
+
+}  // namespace dfs
