@@ -13,6 +13,7 @@ void toWire(const Holder& holder, schema::NoteHolders::Holder::Builder b) {
   b.setIno(holder.ino.value);
   b.setSession(holder.session.value);
   b.setLock(holder.lock);
+  b.setSuspended(holder.isSuspension);
 }
 
 }  // namespace
@@ -95,6 +96,10 @@ void Holders::noteWriter(const Holder& lease) {
   if (active_) records_[keyOf(lease)].writes = true;
 }
 
+void Holders::noteSuspension(InodeId ino, SessionId session, bool begins) {
+  enqueue({.ino = ino, .session = session, .isSuspension = true}, begins);
+}
+
 bool Holders::mayHaveWriter(InodeId ino) const {
   auto found = records_.find({ino, SessionId()});
   return found != records_.end() && found->second.writes;
@@ -116,7 +121,7 @@ Task<void> Holders::committed(SessionId session) {
 
 void Holders::enqueue(const Holder& holder, bool added) {
   changes_.push_back({holder, added});
-  if (added) awaited_[holder.session] = committed_ + changes_.size();
+  if (added || holder.isSuspension) awaited_[holder.session] = committed_ + changes_.size();
   queued_.wake();
 }
 
@@ -147,7 +152,7 @@ CommandMessage Holders::commandOf(size_t& count) {
   for (unsigned i = 0; i < removed.size(); ++i) {
     auto& holder = changes_[i].holder;
     toWire(holder, removed[i]);
-    if (!holder.lock && mayHaveWriter(holder.ino))
+    if (!holder.lock && !holder.isSuspension && mayHaveWriter(holder.ino))
       removed[i].setDataVersion(versionOf_(holder.ino));
   }
   for (unsigned i = 0; i < added.size(); ++i) toWire(firstAdded[i].holder, added[i]);
@@ -177,6 +182,7 @@ Task<void> Holders::proposeForever() {
 
 void Holders::applied(size_t count) {
   for (; count > 0; --count, ++committed_, changes_.pop_front()) {
+    if (changes_.front().holder.isSuspension) continue;
     auto found = records_.find(keyOf(changes_.front().holder));
     if (!changes_.front().added && found != records_.end() && found->second.leaving)
       records_.erase(found);

@@ -49,6 +49,9 @@ class Holders {
   bool mayHaveWriter(InodeId ino) const;  // since its data version was stored
   void removeWritersOf(SessionId fenced);  // now, since it will not take those leases again
   void setVersionSource(std::function<uint64_t(InodeId)> count) { versionOf_ = kj::mv(count); }
+  void noteSuspension(InodeId ino, SessionId session, bool begins);
+  // Logs that the session has writes to replay, or has none any more (G17). A single name server
+  // logs this too. REQUIRES: the format has SAFETY_RECORDS.
   bool pending(SessionId session) const { return awaited_.contains(session); }
   Task<void> committed(SessionId session);  // all that was noted of it so far
 

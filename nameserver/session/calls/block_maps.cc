@@ -57,6 +57,7 @@ Task<Errno> BlockMaps::grantLease(CallOrigin caller, Rpc::AcquireParams::Reader 
                                   Rpc::AcquireResults::Builder results) {
   InodeId ino(params.getIno());
   co_await grace_.admit(caller);
+  leases_.noteAcquiring(ino, caller.session);
   bool isConfirmed = leases_.table().holder(ino) == caller.session;
   if (isConfirmed) co_await replicator_.confirm();
   auto attr = regularFile(caller, ino);

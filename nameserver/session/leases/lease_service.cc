@@ -1,6 +1,13 @@
 #include "nameserver/session/leases/lease_service.h"
 
+#include "common/cluster/versions.h"
+
 namespace dfs {
+namespace {
+
+constexpr uint64_t kUnconfirmedReservationMs = 3 * kSessionPeriodMs;
+
+}  // namespace
 
 LeaseService::LeaseService(Env& env, Queries& queries, SessionTable& sessions, GracePeriod& grace,
                            Holders& holders, kj::TaskSet& tasks)
@@ -20,6 +27,7 @@ LeaseService::LeaseService(Env& env, Queries& queries, SessionTable& sessions, G
     if (holder.lock) continue;
     table_.presume(holder.ino, holder.session);
   }
+  inheritSuspensions();
 }
 
 std::optional<Confinement> LeaseService::confinementOf(SessionId id) {
@@ -29,7 +37,9 @@ std::optional<Confinement> LeaseService::confinementOf(SessionId id) {
 }
 
 bool LeaseService::holds(const Holder& holder) {
-  return !holder.lock && table_.holder(holder.ino) == holder.session;
+  if (holder.lock) return false;
+  return table_.holder(holder.ino) == holder.session ||
+         table_.isReserved(holder.ino, holder.session);
 }
 
 void LeaseService::listHolders(std::vector<Holder>& all) {
@@ -49,6 +59,51 @@ bool LeaseService::grantIsLogged(InodeId ino, SessionId id) const {
 void LeaseService::noteCreated(InodeId ino, SessionId id) {
   holders_.noteWriter({ino, id});
   versions_.created(ino, id);
+}
+
+// --- suspended writes (G17) ---
+
+void LeaseService::inheritSuspensions() {
+  for (auto& one : queries_.suspensions()) {
+    if (sessions_.find(one.session) != nullptr) table_.suspend(one.ino, one.session);
+    if (!table_.isSuspended(one.ino, one.session))
+      holders_.noteSuspension(one.ino, one.session, false);
+  }
+  logsSuspensions_ = queries_.store().supports(Feature::SAFETY_RECORDS);
+}
+
+void LeaseService::logSuspensionsOnceSupported() {
+  if (logsSuspensions_ || !queries_.store().supports(Feature::SAFETY_RECORDS)) return;
+  logsSuspensions_ = true;
+  for (auto [ino, session] : table_.suspended()) holders_.noteSuspension(ino, session, true);
+}
+
+void LeaseService::suspensionChanged(InodeId ino, SessionId session, bool begins) {
+  if (!begins) unconfirmed_.erase({session, ino});
+  if (logsSuspensions_) holders_.noteSuspension(ino, session, begins);
+}
+
+void LeaseService::releasedLate(SessionId id, InodeId ino, bool isSuspended) {
+  // The client gave the lease up before it reconnected, so it has not claimed it.
+  if (!isSuspended) {
+    if (unconfirmed_.contains({id, ino})) table_.endReservation(ino, id);
+    return;
+  }
+  // Nothing proves that it had the lease, so a restricted session cannot reserve a file this way.
+  if (table_.isSuspended(ino, id) || confinementOf(id) || !queries_.getattr(ino).ok()) return;
+  table_.suspend(ino, id);
+  if (table_.isReserved(ino, id)) unconfirmed_[{id, ino}] = clock_.bootMs();
+}
+
+void LeaseService::endUnconfirmedReservations() {
+  for (auto next = unconfirmed_.begin(); next != unconfirmed_.end();) {
+    auto [reservation, sinceMs] = *next++;
+    auto [id, ino] = reservation;
+    auto* session = sessions_.find(id);
+    if (session != nullptr && session->heardMs < sinceMs + kUnconfirmedReservationMs) continue;
+    unconfirmed_.erase(reservation);
+    table_.endReservation(ino, id);
+  }
 }
 
 // --- messages from holders ---
@@ -74,7 +129,12 @@ Errno LeaseService::release(CallOrigin caller, Rpc::ReleaseParams::Reader params
                             Rpc::ReleaseResults::Builder results) {
   // `pinned` is ignored: OrphanReaper asks before it frees anything (G4).
   for (auto one : params.getLeases()) {
-    table_.released(InodeId(one.getIno()), caller.session, one.getSequence(), one.getSuspended());
+    InodeId ino(one.getIno());
+    if (table_.holder(ino)) {
+      table_.released(ino, caller.session, one.getSequence(), one.getSuspended());
+    } else {
+      releasedLate(caller.session, ino, one.getSuspended());
+    }
   }
   return Errno::OK;
 }
@@ -84,9 +144,12 @@ Errno LeaseService::releasing(CallOrigin caller, Rpc::ReleasingParams::Reader pa
   constexpr size_t kWaitsForMax = 200;
   std::string waitsFor = params.getWaitsFor().cStr();
   if (waitsFor.size() > kWaitsForMax) waitsFor.resize(kWaitsForMax);
-  table_.sign(InodeId(params.getIno()), caller.session, params.getSequence(), kj::mv(waitsFor),
+  InodeId ino(params.getIno());
+  table_.sign(ino, caller.session, params.getSequence(), kj::mv(waitsFor),
               ChainId(params.getWaitsForChain()));
-  results.setMaySuspend(table_.maySuspend(InodeId(params.getIno()), caller.session));
+  results.setMaySuspend(table_.maySuspend(ino, caller.session));
+  // This is logged before the reply, because the release may never reach this leader.
+  if (results.getMaySuspend()) table_.suspend(ino, caller.session);
   return Errno::OK;
 }
 
@@ -114,7 +177,11 @@ bool LeaseService::reclaim(SessionId id, Rpc::Claim::Reader claim,
 
 void LeaseService::finishReclaim(SessionId id, const std::set<InodeId>& reclaimed) {
   for (auto ino : table_.heldBy(id)) {
-    if (!reclaimed.contains(ino)) table_.released(ino, id, table_.sequence(ino));
+    if (!reclaimed.contains(ino))
+      table_.released(ino, id, table_.sequence(ino), table_.isSuspended(ino, id));
+  }
+  for (auto [ino, session] : table_.suspended()) {
+    if (session == id && table_.isReserved(ino, id)) unconfirmed_[{id, ino}] = clock_.bootMs();
   }
   table_.attachedAgain(id);
 }
@@ -197,11 +264,14 @@ void LeaseService::recallLeasesOutsideSubtrees() {
 
 void LeaseService::tick() {
   durable_.tick();
+  logSuspensionsOnceSupported();
   if (grace_.awaitedCount() != 0) {
     for (auto& pending : table_.recalls()) grace_.evictIfOverdue(pending.holder);
+    for (auto id : table_.blockingReservers()) grace_.evictIfOverdue(id);
   }
   if (!grace_.isOver()) return;
   table_.tick();
+  endUnconfirmedReservations();
   evictBlockingHolders();
   if (std::exchange(directoryMoved_, false)) recallLeasesOutsideSubtrees();
 }
@@ -213,6 +283,8 @@ void LeaseService::evictBlockingHolders() {
         sessions_.timedOut(pending.lastSignMs))
       sessions_.evict(pending.holder, "it ignores a lease recall; other clients are waiting");
   }
+  for (auto id : table_.blockingReservers())
+    sessions_.evictIfUnresponsive(id, "unresponsive; other clients need its suspended files");
 }
 
 void LeaseService::sessionFenced(SessionId id, bool clean) {

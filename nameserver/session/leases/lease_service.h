@@ -44,7 +44,10 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
 
   bool reclaim(SessionId id, Rpc::Claim::Reader claim, std::optional<Confinement>& confinement);
   // False: the session does not hold that lease, and a recall tells it so.
-  void finishReclaim(SessionId id, const std::set<InodeId>& reclaimed);  // releases the others
+  void finishReclaim(SessionId id, const std::set<InodeId>& reclaimed);
+  // Releases its other leases. The files in which it has suspended writes stay reserved (G17).
+  void noteAcquiring(InodeId ino, SessionId id) { unconfirmed_.erase({id, ino}); }
+  // The call ends with a grant, with the end of the reservation, or with a new attach.
 
   Task<void> recall(InodeId ino);  // resolves once nobody has held it for a moment
   kj::Promise<void> recall(const std::vector<InodeId>& inos);
@@ -63,10 +66,15 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   void sendRecall(SessionId session, InodeId ino, uint64_t sequence) override;
   void nowHolds(SessionId session, InodeId ino) override { holders_.note({ino, session}); }
   void leaseEnded(InodeId ino) override { durable_.leaseEnded(ino); }
+  void suspensionChanged(InodeId ino, SessionId session, bool begins) override;
   void sessionDetached(SessionId id) override { table_.detached(id); }
   void sessionFenced(SessionId id, bool clean) override;
   bool holds(const Holder& holder) override;
   void listHolders(std::vector<Holder>& all) override;
+  void inheritSuspensions();
+  void logSuspensionsOnceSupported();
+  void releasedLate(SessionId id, InodeId ino, bool isSuspended);
+  void endUnconfirmedReservations();
   void evictBlockingHolders();
   void recallLeasesOutsideSubtrees();
 
@@ -82,6 +90,10 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   DurableVersions durable_;
   LastUsers writers_;
   std::set<InodeId> askedBack_;
+  std::map<std::pair<SessionId, InodeId>, uint64_t> unconfirmed_;
+  // Reservations that a reconnect has left in doubt, with the time since when (bootMs). The release
+  // that should have ended one may be lost, so it expires unless its session asks for the file.
+  bool logsSuspensions_ = false;
   bool directoryMoved_ = false;
   uint64_t recallsSent_ = 0;
 };

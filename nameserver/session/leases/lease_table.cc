@@ -170,6 +170,7 @@ LeaseTable::Entry* LeaseTable::heldExactly(InodeId ino, SessionId session, uint6
 // --- holders ---
 
 void LeaseTable::setHolder(InodeId ino, Entry& entry, SessionId session, uint64_t sequence) {
+  if (!isSuspended(ino, session)) endSuspension(ino);
   entry.holder = session;
   entry.reservedFor = SessionId();
   entry.sequence = sequence;
@@ -182,8 +183,6 @@ void LeaseTable::setHolder(InodeId ino, Entry& entry, SessionId session, uint64_
 
 void LeaseTable::clearHolder(InodeId ino, Entry& entry) {
   sender_.leaseEnded(ino);
-  if (auto known = suspended_.find(ino); known != suspended_.end() && known->second == entry.holder)
-    suspended_.erase(known);
   auto& mine = held_[entry.holder];
   mine.erase(ino);
   if (mine.empty()) held_.erase(entry.holder);
@@ -275,15 +274,45 @@ void LeaseTable::released(InodeId ino, SessionId session, uint64_t sequence, boo
   if (entry == nullptr) return;  // below the latest grant (G1)
   if (entry->recall.sinceMs != 0) contention_.recalled(ino, session, now());
   clearHolder(ino, *entry);
-  if (isSuspended) entry->reservedFor = suspended_[ino] = session;
+  isSuspended ? suspend(ino, session) : endSuspension(ino);
   pump(ino);
 }
 
+void LeaseTable::suspend(InodeId ino, SessionId session) {
+  auto& entry = entries_[ino];
+  auto owner = entry.holder ? entry.holder : entry.reservedFor;
+  if (owner && owner != session) return;
+  if (!entry.holder) entry.reservedFor = session;
+  if (suspended_.emplace(ino, session).second) sender_.suspensionChanged(ino, session, true);
+}
+
+void LeaseTable::endSuspension(InodeId ino) {
+  if (auto ended = suspended_.extract(ino)) sender_.suspensionChanged(ino, ended.mapped(), false);
+}
+
 void LeaseTable::endReservation(InodeId ino, SessionId session) {
-  auto* entry = find(ino);
-  if (entry == nullptr || entry->reservedFor != session) return;
-  entry->reservedFor = SessionId();
+  if (!isReserved(ino, session)) return;
+  find(ino)->reservedFor = SessionId();
+  endSuspension(ino);
   pump(ino);
+}
+
+bool LeaseTable::isSuspended(InodeId ino, SessionId session) const {
+  auto found = suspended_.find(ino);
+  return found != suspended_.end() && found->second == session;
+}
+
+bool LeaseTable::isReserved(InodeId ino, SessionId session) {
+  auto* entry = find(ino);
+  return entry != nullptr && entry->reservedFor == session;
+}
+
+std::set<SessionId> LeaseTable::blockingReservers() {
+  std::set<SessionId> sessions;
+  for (auto [ino, session] : suspended_) {
+    if (isReserved(ino, session) && !find(ino)->waiters.empty()) sessions.insert(session);
+  }
+  return sessions;
 }
 
 bool LeaseTable::claim(InodeId ino, SessionId session, uint64_t sequence, bool mayTake) {
@@ -310,14 +339,15 @@ void LeaseTable::presume(InodeId ino, SessionId session) {
 }
 
 void LeaseTable::endSession(SessionId session) {
-  std::erase_if(suspended_, [&](auto& one) {
-    if (one.second == session) endReservation(one.first, session);
-    return one.second == session;
-  });
+  for (auto next = suspended_.begin(); next != suspended_.end();) {
+    auto [ino, owner] = *next++;
+    if (owner == session) endReservation(ino, session);
+  }
   for (auto ino : heldBy(session)) {
     auto entry = find(ino);
     KJ_ASSERT(entry != nullptr && entry->holder == session, "a lease without its inode", ino);
     clearHolder(ino, *entry);
+    endSuspension(ino);
     pump(ino);
   }
 }

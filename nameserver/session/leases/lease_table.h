@@ -32,6 +32,7 @@ class RecallSender {
   // Answers come back as recallAnswered(); no answer if the session is not connected.
   virtual void nowHolds(SessionId session, InodeId ino) {}
   virtual void leaseEnded(InodeId ino) {}  // while the table still lists it
+  virtual void suspensionChanged(InodeId ino, SessionId session, bool begins) {}
 };
 
 class LeaseTable {
@@ -108,10 +109,17 @@ class LeaseTable {
   void released(InodeId ino, SessionId session, uint64_t sequence, bool isSuspended = false);
   // Ignored unless it names the latest grant (G1).
   // isSuspended: other sessions go on waiting, until this one has it again or calls endReservation().
+  void suspend(InodeId ino, SessionId session);
+  // Notes that the session has writes to replay, or may soon have. If nobody holds the file, it is
+  // reserved as by such a release. The call is ignored if another session holds the file.
   void endReservation(InodeId ino, SessionId session);
+  bool isReserved(InodeId ino, SessionId session);
+  std::set<SessionId> blockingReservers();  // those for whose reserved files a request waits
   bool maySuspend(InodeId ino, SessionId session) const;  // it holds what useEvenIfStuck() wants
   const std::map<InodeId, SessionId>& suspended() const { return suspended_; }
-  // The files that a live session has last released with writes left to replay. Only for warnings.
+  // The files in which a live session may have writes to replay. Each is held by that session or
+  // reserved for it, and stays listed until an ordinary release.
+  bool isSuspended(InodeId ino, SessionId session) const;
   void sign(InodeId ino, SessionId session, uint64_t sequence, std::string waitsFor,
             ChainId chain = {});
   void recallAnswered(InodeId ino, SessionId session, uint64_t sequence);
@@ -181,6 +189,7 @@ class LeaseTable {
   void drop(InodeId ino, SessionId session, Kind kind);
   void setHolder(InodeId ino, Entry& entry, SessionId session, uint64_t sequence);
   void clearHolder(InodeId ino, Entry& entry);
+  void endSuspension(InodeId ino);
   void wantRecall(InodeId ino, Entry& entry);
   void sendRecall(InodeId ino, Entry& entry);
   Entry* find(InodeId ino);

@@ -10,10 +10,13 @@ namespace {
 struct ScratchHistory : MixedHistory {
   static constexpr uint32_t kBlock = 16 * kUnitBytes;
 
-  explicit ScratchHistory(uint64_t seed = 7, size_t bytes = kUnitBytes)
-      : MixedHistory(
-            {.stores = 3, .replicas = 2, .blockBytes = kBlock, .delaysNames = seed % 2 == 1},
-            seed) {
+  explicit ScratchHistory(uint64_t seed = 7, size_t bytes = kUnitBytes, uint32_t nameServers = 1)
+      : MixedHistory({.stores = 3,
+                      .replicas = 2,
+                      .blockBytes = kBlock,
+                      .delaysNames = seed % 2 == 1,
+                      .nameservers = nameServers},
+                     seed) {
     quietLog();
     scratch = mkdirWith("scratch", {kAuto, 1});
     pass(3000);
@@ -192,6 +195,56 @@ TEST(SuspensionHistories, G17AStuckReadUnderALeaseHoldsUpNoSnapshot) {
   EXPECT_EQ(taken->suspendedFiles, 0U);
   c.reviveVictim();
   EXPECT_EQ(c.get(kj::mv(reading))->size(), kUnitBytes);
+}
+
+struct SuspendingHistory : ScratchHistory {
+  // A snapshot has just asked the writer for a file that is stuck.
+  explicit SuspendingHistory(uint64_t seed)
+      : ScratchHistory(seed, kUnitBytes, seed % 2 == 0 ? 3 : 1),
+        readHandle(get(vfs(1).open(ino(), O_RDONLY, {}))->handle) {
+    EXPECT_EQ(get(writingAt(kUnitBytes, "more")).err(), Errno::OK);
+    killVictim();
+    taken = vfs(1).snapshots().create(kRootInode, "s", {}).ignoreResult().eagerlyEvaluate(nullptr);
+    pass(900);
+  }
+  uint32_t stepUntilReleased(uint32_t stepsMax) {  // returns the number of steps
+    uint32_t steps = 0;
+    for (; steps < stepsMax && member(leader().value())->leader()->sessions.isLeased(ino()); ++steps)
+      world.time.timer.afterDelay(20 * kj::MICROSECONDS).wait(world.scope);
+    return steps;
+  }
+
+  FileHandle readHandle;
+  kj::Promise<void> taken = nullptr;
+};
+
+RunResult runSuspendedFailover(uint64_t seed, uint32_t /*nameservers*/) {
+  // The leader dies just before or after it gets the release, and the writer is slow to reach the
+  // next one. A first run of the same seed finds the moment.
+  SimRandom random(seed * 7919 + 23);
+  auto steps = SuspendingHistory(seed).stepUntilReleased(100'000);
+  SuspendingHistory c(seed);
+  c.stepUntilReleased(seed % 4 < 2 ? steps : steps - 1);
+  auto leader = c.leader().value();
+  c.isolateFromAll(c.clientName(0));
+  c.killName(leader);
+  c.startNames();
+  auto reading = c.vfs(1).read(c.readHandle, kUnitBytes, 100).eagerlyEvaluate(nullptr);
+  c.pass(random.between(3'000, 6'000));
+  c.unisolateFromAll(c.clientName(0));
+  c.pass(20'000);
+  c.reviveVictim();
+  RunResult result;
+  auto got = c.get(kj::mv(reading));
+  if (!got.ok() || got->size() != 4) result.failures.push_back("another mount misses the write");
+  if (c.get(c.vfs(0).fsync(c.ino(), false, c.file.opened.handle)) != Errno::OK)
+    result.failures.push_back("fsync failed");
+  if (c.readAll(c.ino()) != c.expected) result.failures.push_back("the file is not as written");
+  return result;
+}
+
+TEST(SuspensionHistories, G17ANewLeaderKeepsOthersOutUntilTheWritesAreReplayed) {
+  runSeeds(runSuspendedFailover, 4);
 }
 
 RunResult runSuspensions(uint64_t seed, uint32_t /*nameservers*/) {

@@ -2,6 +2,7 @@
 // Fixtures that build one object of the session layer on the layers below it, without Sessions and
 // its background work. A test derives from a layer, adds its object, and declares a Rig of that.
 
+#include "common/cluster/versions.h"
 #include "nameserver/session/calls/integrity_service.h"
 #include "tests/support/nameserver/test_sessions.h"
 
@@ -13,6 +14,7 @@ struct EarlierTerm {
   // What the replicated state has from the previous leader.
   std::vector<SessionId> sessions;
   std::optional<std::vector<Holder>> holders;
+  SessionId suspendedBy = {};  // it has writes to replay in "/f"; this raises the format
 };
 
 inline constexpr SessionId kSessionA(101), kSessionB(102);
@@ -23,6 +25,15 @@ struct StoredState : Backend {
     commit([](auto what) { fillCreate(what, "f"); });
     for (auto id : earlier.sessions)
       commit([id](auto what) { what.initStartSession().setId(id.value); });
+    if (earlier.suspendedBy) {
+      commit([](auto what) { what.setRaiseFormat(kNameStoreFormat); });
+      commit([&earlier](auto what) {
+        auto one = what.initNoteHolders().initAdded(1)[0];
+        one.setIno(kFileF.value);
+        one.setSession(earlier.suspendedBy.value);
+        one.setSuspended(true);
+      });
+    }
     if (!earlier.holders) return;
     commit([&holders = *earlier.holders](auto what) {
       what.initNoteHolders().setComplete(true);
