@@ -53,6 +53,10 @@ Task<Errno> LateComparison::compare(ChainId chain, uint64_t resumedIn) {
   if (pendingEpoch(chain) != resumedIn) co_return Errno::AGAIN;
   auto head = parts_.keeper.view().chain(chain)->head().orDefault(NodeId());
   if (!head) co_return Errno::AGAIN;
+  // An interrupted pass may have handed over blocks that are equal now, but not durable yet.
+  auto synced = co_await parts_.client.syncServing(chain, parts_.keeper.epochOf(chain));
+  if (synced == Errno::AGAIN) co_return synced;
+  Pass pass{chain, head, resumedIn, synced == Errno::OK};
   auto ranges = co_await parts_.client.differences(head, chain, 0);
   if (!ranges.ok()) co_return ranges.err();
   for (auto range : *ranges) {
@@ -62,37 +66,54 @@ Task<Errno> LateComparison::compare(ChainId chain, uint64_t resumedIn) {
       atEnd = ours.atEnd;
       if (ours.blocks.empty()) break;
       range.above = ours.blocks.rbegin()->first;
-      auto suspects = co_await suspectsIn(kj::mv(ours), head, resumedIn);
-      if (!suspects.ok()) co_return suspects.err();
-      auto err = co_await setAside(kj::mv(*suspects));
+      auto err = co_await comparePage(kj::mv(ours), pass);
       if (err != Errno::OK) co_return err;
     }
   }
   co_return co_await shelf_.sync();
 }
 
-Task<Outcome<std::vector<BlockId>>> LateComparison::suspectsIn(BlockPage ours, NodeId other,
-                                                               uint64_t resumedIn) {
+Task<Errno> LateComparison::comparePage(BlockPage ours, Pass pass) {
+  auto epoch = parts_.keeper.epochOf(pass.chain);
+  if (parts_.keeper.view().chain(pass.chain)->head().orDefault(NodeId()) != pass.head)
+    co_return Errno::AGAIN;
   std::vector<BlockId> suspects;
   suspects.reserve(ours.blocks.size());
   for (const auto& entry : ours.blocks) suspects.push_back(entry.first);
-  auto theirs = co_await parts_.client.lookUp(other, suspects);
+  auto theirs = co_await parts_.client.lookUp(pass.head, suspects);
   if (!theirs.ok()) co_return theirs.err();
-  std::erase_if(suspects, [&, &served = theirs->blocks](BlockId block) {
+  const auto& served = theirs->blocks;
+  std::erase_if(suspects, [&](BlockId block) {
     return !mayHaveLostWrite(ours.blocks.at(block),
-                             served.contains(block) ? &served.at(block) : nullptr, resumedIn);
+                             served.contains(block) ? &served.at(block) : nullptr, pass.resumedIn);
   });
-  co_return suspects;
-}
-
-Task<Errno> LateComparison::setAside(std::vector<BlockId> suspects) {
   if (suspects.empty()) co_return Errno::OK;
   auto used = co_await sources_.notFreed(kj::mv(suspects));
   if (!used.ok()) co_return used.err();
+  bool hasHandedOver = false;
   for (auto block : *used) {
-    auto err = co_await setAsideOne(block);
+    auto err = Errno::REFUSED;
+    if (pass.mayHandOver && !served.contains(block))
+      err = co_await handOver(block, pass.head, epoch);
+    hasHandedOver = hasHandedOver || err == Errno::OK;
+    if (err == Errno::REFUSED) err = co_await setAsideOne(block);
     if (err != Errno::OK) co_return err;
   }
+  if (!hasHandedOver) co_return Errno::OK;
+  co_return co_await parts_.client.syncServing(pass.chain, epoch);
+}
+
+Task<Errno> LateComparison::handOver(BlockId block, NodeId head, uint64_t epoch) {
+  // REFUSED: the replica has to be set aside instead. AGAIN.
+  auto lock = co_await parts_.locks.exclusive(block);
+  auto stored = parts_.store.find(block).orDefault(StoredBlock());
+  // A manifest is worth only as much as its fragments, so a cold block is decoded and set aside.
+  if (stored.length == 0 || stored.doubtful || isCold(block, stored)) co_return Errno::REFUSED;
+  // If a client has written the block meanwhile, the head answers STALE: that write has a later epoch.
+  auto err = co_await parts_.client.whole(head, epoch, block, UnitSet());
+  if (err == Errno::AGAIN || err == Errno::WRONG_EPOCH) co_return Errno::AGAIN;
+  if (err != Errno::OK) co_return Errno::REFUSED;
+  KJ_LOG(INFO, "a block that its chain lost in an outage is restored from this store", block);
   co_return Errno::OK;
 }
 

@@ -188,6 +188,32 @@ Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, U
   }
 }
 
+Task<Errno> ReplicaClient::syncServing(ChainId chain, uint64_t epoch) {
+  if (keeper_.epochOf(chain) != epoch) co_return Errno::AGAIN;
+  auto members = keeper_.view().chain(chain)->members;
+  for (const auto& m : members) {
+    if (m.state != MemberState::SERVING) continue;
+    auto err = co_await bounded<Errno>(m.node, 3 * kForwardTryMs, sendSync(m.node, epoch, chain),
+                                       Errno::AGAIN);
+    if (err != Errno::OK) co_return err == Errno::NOT_SUP ? err : Errno::AGAIN;
+  }
+  co_return Errno::OK;
+}
+
+Task<Errno> ReplicaClient::sendSync(NodeId to, uint64_t epoch, ChainId chain) {
+  auto service = co_await peers_.fragments(to);
+  auto request = service.syncChainRequest();
+  keeper_.fillContext(request.initAt(), epoch);
+  request.setChain(chain.value);
+  auto synced = request.send().then([](auto&& answer) { return answer.getErr(); },
+                                    [](kj::Exception&& e) {
+                                      if (e.getType() != kj::Exception::Type::UNIMPLEMENTED)
+                                        kj::throwFatalException(kj::mv(e));
+                                      return Errno::NOT_SUP;
+                                    });
+  co_return co_await kj::mv(synced);
+}
+
 kj::Promise<ReplicaReply> ReplicaClient::reserve(NodeId to, uint64_t epoch, BlockUpdate shape) {
   return bounded<ReplicaReply>(to, kForwardTryMs, sendReserve(to, epoch, kj::mv(shape)), kNoReply);
 }

@@ -68,6 +68,9 @@ class ReplicaClient {
   // Those of them that are stored there. Likewise. REQUIRES: they ascend.
   Task<Outcome<std::vector<BlockId>>> badAtAllServing(ChainId chain, std::vector<BlockId> blocks);
   // Those of which the chain's serving members have only replicas that are known to be bad. Likewise.
+  Task<Errno> syncServing(ChainId chain, uint64_t epoch);
+  // All members that serve in that epoch make what they have durable. AGAIN: one does not answer,
+  // or the epoch is over. NOT_SUP: one is too old for the call.
 
   // The steps of a resync. They have no timeout, and throw if the connection is lost.
   Task<Outcome<BlockPage>> inventory(NodeId of, uint64_t epoch, ChainId chain, IdRange range);
@@ -90,6 +93,7 @@ class ReplicaClient {
                                Fetch how);
   Task<Outcome<KnownDigests>> askRangeDigests(NodeId other, uint64_t epoch, BlockId first,
                                               uint8_t bits);
+  Task<Errno> sendSync(NodeId to, uint64_t epoch, ChainId chain);
   Task<Outcome<BlockPage>> sendList(NodeId by, BlockId above);
   template <typename T>
   kj::Promise<T> bounded(NodeId peer, uint64_t ms, kj::Promise<T> promise, T silent);

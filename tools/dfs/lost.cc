@@ -51,7 +51,8 @@ class LostReport {
   bool add(const LostFile& file, bool prints) {
     // False: it is not in the scope.
     auto& loss = file.loss;
-    auto* state = loss.isCertain ? "lost" : "unavailable";
+    const auto* state = loss.isCertain ? "lost" : "unavailable";
+    if (loss.isSetAside) state = "set-aside";
     bool isNamed = false;
     for (auto& name : file.names) {
       if (loss.holder != Loss::LIVE || !scope_.contains(name)) continue;
@@ -62,7 +63,8 @@ class LostReport {
     }
     bool isOld = file.deletedAs && scope_.contains(*file.deletedAs);
     if (isOld && prints && !file.deletedAs->empty()) entry(loss, state, "history", *file.deletedAs);
-    if (isNamed) ++(loss.isCertain ? lost_ : unavailable_);
+    if (isNamed && loss.isSetAside) ++setAside_;
+    if (isNamed && !loss.isSetAside) ++(loss.isCertain ? lost_ : unavailable_);
     old_ += isOld && loss.isCertain;
     return isNamed || isOld;
   }
@@ -93,7 +95,8 @@ class LostReport {
   uint64_t old() const { return old_; }
 
   void sayWhatIsLost() const {
-    if (lost_ + old_ + unavailable_ == 0 && snapshots_.empty()) std::cerr << "no file is lost\n";
+    if (lost_ + old_ + unavailable_ + setAside_ == 0 && snapshots_.empty())
+      std::cerr << "no file is lost\n";
     if (lost_ != 0) std::cerr << counted(lost_, "file has", "files have") << " lost data\n";
     if (old_ != 0) {
       std::cerr << counted(old_, "deleted file or old version has",
@@ -119,6 +122,12 @@ class LostReport {
                   << " with its disk; if that is gone, `dfs node remove " << shown(word)
                   << " --force` gives up the data that only it holds\n";
       }
+    }
+    if (setAside_ != 0) {
+      std::cerr << counted(setAside_, "file is", "files are")
+                << " unreadable, but not lost while a store keeps another version\n"
+                   "  `dfs set-aside extract DIR` writes those out; `dfs set-aside drop` gives "
+                   "them up\n";
     }
     if (snapshots_.empty()) return;
     std::cerr << "lost data remains in " << counted(snapshots_.size(), "snapshot", "snapshots")
@@ -146,7 +155,7 @@ class LostReport {
   const LostOptions& options_;
   const LostScope& scope_;
   JsonList list_;
-  uint64_t lost_ = 0, unavailable_ = 0, old_ = 0;
+  uint64_t lost_ = 0, unavailable_ = 0, setAside_ = 0, old_ = 0;
   std::map<std::string, MirrorEnd> mirrorEnds_;  // by path
   std::set<std::string> snapshots_;
   InodeId lastInSnapshots_;

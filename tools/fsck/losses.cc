@@ -36,6 +36,7 @@ std::optional<Loss> lossOf(const Picture& picture, Loss row) {
   // While no member serves, those that answer may run on older disks (C11).
   row.isCertain = !copies.hope && (chain == nullptr || chain->servingCount() != 0);
   if (chain != nullptr && mayFragmentsHelp(picture, *chain, copies, row.row)) row.isCertain = false;
+  row.isSetAside = false;
   row.bytes = row.row.end - row.readable;
   return row;
 }

@@ -17,6 +17,7 @@ struct Loss {
   bool isCertain = false;  // otherwise a store that is not in service may have the data
   uint32_t readable = 0;   // bytes at the start of the block
   uint64_t bytes = 0;      // that cannot be read; in a LossSet, of all of the file's rows
+  bool isSetAside = false;  // it is not certain, because a store keeps another version (C17)
 };
 
 std::optional<Loss> lossOf(const Picture& picture, Loss row);

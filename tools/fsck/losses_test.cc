@@ -51,6 +51,11 @@ TEST_F(LostRows, NothingIsLostWhileAStoreMayHaveIt) {
   EXPECT_EQ(fate(), "unavailable 100");
 }
 
+TEST_F(LostRows, NothingIsLostBeforeAReplacedLatecomerHasCompared) {
+  picture.view.chains.at(ChainId(1)).latecomers = {{NodeId(3), 1}};
+  EXPECT_EQ(fate(), "unavailable 100");
+}
+
 TEST(LossSet, ScansOfBoundedSizeListEachFileOnceWithItsWorstRow) {
   constexpr uint64_t kFiles = 10;
   std::vector<uint64_t> listed;

@@ -1,5 +1,6 @@
 #include "tools/fsck/lost_finder.h"
 
+#include "common/cluster/versions.h"
 #include "tools/fsck/cold_blocks.h"
 
 #include <algorithm>
@@ -94,7 +95,52 @@ std::vector<Loss> LostFinder::check(std::vector<Loss> rows) {
   for (auto& loss : rows) {
     if (!loss.isCertain) noteAwaited(loss.row.block.chain());
   }
+  spareSetAside(rows);
   return rows;
+}
+
+void LostFinder::spareSetAside(Losses& losses) {
+  std::set<BlockId> lost, kept;
+  for (const auto& loss : losses) {
+    if (loss.isCertain) lost.insert(loss.row.block);
+  }
+  const auto& view = picture_.view;
+  if (lost.empty() || !supports(view.format, Feature::OUTAGE_RECORDS)) return;
+  bool isUnknown = false;
+  for (const auto& [id, node] : view.nodes) {
+    if (node.setAside.count == 0 && supports(view.format, Feature::SAFETY_RECORDS)) continue;
+    askStore(id, [&](auto admin) { kept.merge(setAsideAt(admin, lost)); });
+    if (node.setAside.count == 0 || (node.online && !picture_.silent.contains(id))) continue;
+    isUnknown = true;  // only the store knows of which blocks its versions are
+    noteAwaited(id);
+  }
+  for (auto& loss : losses) {
+    loss.isSetAside = loss.isCertain && kept.contains(loss.row.block);
+    loss.isCertain = loss.isCertain && !loss.isSetAside && !isUnknown;
+  }
+}
+
+std::set<BlockId> LostFinder::setAsideAt(schema::StoreAdmin::Client admin,
+                                         const std::set<BlockId>& blocks) {
+  std::set<BlockId> found;
+  auto failure = kj::runCatchingExceptions([&]() {
+    for (auto next = blocks.begin(); next != blocks.end();) {
+      auto request = admin.setAsideRequest();
+      request.initAfter().setBlock(next->value);
+      auto page = cluster_.ask(request.send());
+      if (page.getVersions().size() == 0) return;
+      for (auto version : page.getVersions()) {
+        BlockId block(version.getBlock());
+        if (!version.getIsRolledBack()) found.insert(block);
+        next = blocks.upper_bound(block);
+      }
+    }
+  });
+  KJ_IF_MAYBE(e, failure) {
+    // An older store sets nothing aside.
+    if (e->getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(*e));
+  }
+  return found;
 }
 
 LostFinder::Losses LostFinder::compare(Losses rows) {
@@ -202,6 +248,7 @@ void LostFinder::noteAwaited(ChainId id) {
       noteAwaited(member.node);
   }
   for (auto holder : fsck::absentHolders(picture_, *chain, {})) noteAwaited(holder);
+  for (const auto& late : chain->latecomers) noteAwaited(late.node);
 }
 
 void LostFinder::noteAwaited(NodeId id) {

@@ -45,6 +45,8 @@ class LostFinder {
   Losses compare(Losses rows);  // with the stores of the current view
   void list(const NodeInfo& node, const Losses& rows);
   void confirmColdLosses(const ChainInfo& chain, const Losses& rows);
+  void spareSetAside(Losses& losses);  // they ascend by block
+  std::set<BlockId> setAsideAt(schema::StoreAdmin::Client admin, const std::set<BlockId>& blocks);
   void askStore(NodeId id, kj::FunctionParam<void(schema::StoreAdmin::Client)> questions);
   // Unless it is offline or silent. If they throw, it is silent from then on.
   bool isAboutToServe(ChainId id) const;

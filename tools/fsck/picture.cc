@@ -45,6 +45,12 @@ Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain) {
     if (first == nullptr) first = &copy->second;
     copies.differ = copies.differ || !first->sameAs(copy->second);
   }
+  for (const auto& late : chain.latecomers) {
+    // It may have the block even if healing has replaced it (C17).
+    copies.hope = true;
+    if (chain.stateOf(late.node) == nullptr)
+      copies.away.insert(picture.nameOf(late.node) + " has not compared its replicas");
+  }
   return copies;
 }
 

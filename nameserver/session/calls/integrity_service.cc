@@ -91,7 +91,7 @@ Task<IntegrityService::ChainFindings> IntegrityService::askChain(ChainId id, Row
   ChainFindings found{kj::mv(rows), Rpc::Integrity::LOST};
   auto* chain = cluster_.view().chain(id);
   if (chain == nullptr) co_return found;
-  if (hasStoreDown(*chain)) {
+  if (hasStoreDown(*chain) || !chain->latecomers.empty()) {
     found.verdict = Rpc::Integrity::UNAVAILABLE;
   } else if (!allAnswered || chain->epoch != replicas.front().epoch) {
     found.verdict.reset();

@@ -1,5 +1,6 @@
 // A site loses power, one disk has dropped what it had confirmed, and the machines return one by one (C17).
 
+#include "common/cluster/versions.h"
 #include "tests/sim/stripe_history.h"
 
 #include <rpc-schema/storage.capnp.h>
@@ -10,13 +11,16 @@ namespace {
 using Order = schema::Admin::Order;
 
 struct LateStoreHistory : History {
-  explicit LateStoreHistory(uint32_t stores = 2, uint8_t replicas = 2, uint32_t nameServers = 1)
+  explicit LateStoreHistory(uint32_t stores = 2, uint8_t replicas = 2, uint32_t nameServers = 1,
+                            uint32_t format = kNameStoreFormat)
       : History({.stores = stores,
                  .replicas = replicas,
                  .replaceAfterMs = 5'000,
                  .nameservers = nameServers,
                  .resumeAfterMs = kResumeAfterMs,
-                 .watchesLastCopies = true}) {
+                 .watchesLastCopies = true},
+                false) {
+    createWithFormat(format);
     ledger = saveAs("ledger", "old!");
     auto holders = blocksOf(ledger)[0].stores;
     faulty = holders.front();
@@ -72,6 +76,10 @@ struct LateStoreHistory : History {
   }
   bool says(const char* code, const std::string& part = "{") {
     return sentence(code).find(part) != std::string::npos;
+  }
+  bool hasLatecomers() {
+    const auto& chains = member(leader().value())->leader()->cluster->view().chains;
+    return std::ranges::any_of(chains, [](auto& one) { return !one.second.latecomers.empty(); });
   }
   std::string contents(const char* name) { return read(1, open(1, name)); }
 
@@ -233,8 +241,100 @@ TEST(LateStores, OnlyWhatMayHaveALostWriteIsSetAside) {
   EXPECT_EQ(c.get(c.vfs(0).unlink(kRootInode, "removed", {})), Errno::OK);
   c.pass(8'000);
   c.returnOfSound();
-  EXPECT_EQ(c.setAside(), (Texts{"created", "rewritten 2"}));
+  EXPECT_EQ(c.setAside(), Texts{"rewritten 2"});
+  EXPECT_EQ(c.contents("created"), "created");
   EXPECT_EQ(c.contents("rewritten"), "rewritten 4");
+}
+
+TEST(LateStores, BlocksThatTheChainLacksAreRestoredDurably) {
+  for (uint32_t stores : {2, 3}) {  // with three, healing has replaced the latecomer
+    LateStoreHistory c(stores);
+    std::vector<std::string> names;
+    c.losePowerAfter([&]() {
+      for (int i = 0; i < 12; ++i) c.save(0, names.emplace_back("file" + std::to_string(i)));
+    });
+    c.startAllBut(c.sound);
+    c.pass(20'000);
+    ASSERT_EQ(c.get<Errno>(c.commands.resume()), Errno::OK);
+    c.pass(20'000);
+    ASSERT_TRUE(c.says("FILES_DAMAGED"));
+    c.startStore(c.sound);
+    ASSERT_TRUE(c.passUntil([&]() { return !c.hasLatecomers(); }, 60'000));
+    c.restartAfterPowerCut();
+    EXPECT_EQ(c.setAside(), Texts());
+    c.loseDisk(c.sound);
+    for (const auto& name : names) c.expectSaved(1, name);
+    c.pass(20'000);
+    EXPECT_FALSE(c.says("FILES_DAMAGED"));
+  }
+}
+
+TEST(LateStores, GivingUpTheDiskThatResumedKeepsTheRecordOfTheLatecomer) {
+  LateStoreHistory c;
+  c.loseOverwriteAndResume();
+  auto& disk = c.machineOf(c.storeName(c.faulty)).disk;
+  auto older = disk.copy();
+  c.killStore(c.faulty);
+  c.startStore(c.faulty);
+  c.pass(5'000);
+  c.killStore(c.faulty);
+  c.pass(5'000);
+  ASSERT_EQ(c.get<Errno>(c.commands.giveUpDisk(c.storeName(c.faulty))), Errno::OK);
+  disk.putBack(older);
+  c.powerCutStore(c.faulty);
+  c.startStore(c.faulty);
+  c.pass(LateStoreHistory::kResumeAfterMs / 2);
+  EXPECT_EQ(c.contents("ledger"), "old!");
+  EXPECT_TRUE(c.says("STORE_UNCOMPARED"));
+  c.returnOfSound();
+  EXPECT_EQ(c.setAside(), Texts{"new!"});
+}
+
+TEST(LateStores, ANewLeaderKnowsOfTheVersionsOnAStoreThatIsDown) {
+  for (auto order : {Order::GIVE_UP_DISK, Order::REMOVE}) {
+    for (uint32_t format : {kNameStoreFormat, firstFormatWith(Feature::SAFETY_RECORDS) - 1}) {
+      LateStoreHistory c(2, 2, 1, format);
+      c.loseOverwriteAndResume();
+      c.returnOfSound();
+      c.killStore(c.sound);
+      c.pass(5'000);
+      c.raiseFormat(kNameStoreFormat);
+      c.restartNames();
+      c.pass(20'000);
+      EXPECT_TRUE(c.says("VERSIONS_SET_ASIDE", " /ledger"));
+      ASSERT_EQ(c.get<Errno>(c.commands.order(c.sound, Order::REMOVE)), Errno::BUSY);
+      EXPECT_EQ(c.get<Errno>(c.commands.order(c.sound, order, 0, true)), Errno::OK);
+      c.pass(3'000);
+      EXPECT_FALSE(c.says("VERSIONS_SET_ASIDE"));
+    }
+  }
+}
+
+RunResult runSetAsideWarnings(uint64_t seed, uint32_t /*nameservers*/) {
+  // The model is the store's disk: health warns whenever a version there may be the only copy.
+  SimRandom random(seed * 7919 + 13);
+  LateStoreHistory c(random.between(2, 3), 2, seed % 2 == 0 ? 3 : 1);
+  c.loseOverwriteAndResume();
+  RunResult result;
+  bool isDropped = false;
+  for (int step = 0; step < 16; ++step) {
+    auto choice = random.below(6);
+    if (choice < 3) c.startStore(c.sound);
+    if (choice == 3) c.powerCutStore(c.sound);
+    if (choice == 4) c.restartNames();
+    c.pass(random.chance(50) ? random.below(800) : random.below(8'000));
+    if (choice == 5 && c.storeRuns(c.sound) && c.waitHealthy(60'000)) {
+      isDropped = c.dropSetAside() == Errno::OK;
+      c.pass(3'000);
+    }
+    if ((c.says("STORE_UNCOMPARED") || c.says("VERSIONS_SET_ASIDE")) == isDropped)
+      result.failures.push_back("health is wrong after step " + std::to_string(step));
+  }
+  return result;
+}
+
+TEST(LateStores, HealthWarnsUntilTheVersionIsDropped) {
+  runSeeds(runSetAsideWarnings, 4);
 }
 
 TEST(LateStores, AColdReplicaIsDecodedAndSetAside) {
@@ -299,9 +399,10 @@ TEST(LateStores, ALatecomerWithoutRoomKeepsItsReplicas) {
 TEST(LateStores, ALatecomerWithLittleRoomMovesItsReplicasAside) {
   constexpr size_t kFiles = 60, kBytes = 1 << 20;
   LateStoreHistory c;
+  for (size_t i = 0; i < kFiles; ++i) c.saveAs(std::to_string(i).c_str(), "old");
   c.losePowerAfter([&]() {
     for (size_t i = 0; i < kFiles; ++i)
-      c.saveAs(std::to_string(i).c_str(), std::string(kBytes, 'x'));
+      c.overwrite(std::to_string(i).c_str(), std::string(kBytes, 'x'));
   });
   c.startAllBut(c.sound);
   c.pass(20'000);
@@ -344,8 +445,9 @@ TEST(LateStores, AMemberThatLostPowerSecondsBeforeTheOthersIsComparedToo) {
 TEST(LateStores, MoreVersionsThanAReportNamesAreAllKept) {
   constexpr size_t kFiles = 70;
   LateStoreHistory c;
+  for (size_t i = 0; i < kFiles; ++i) c.saveAs(std::to_string(i).c_str(), "old");
   c.losePowerAfter([&]() {
-    for (size_t i = 0; i < kFiles; ++i) c.save(0, "file" + std::to_string(i));
+    for (size_t i = 0; i < kFiles; ++i) c.overwrite(std::to_string(i).c_str(), "new");
   });
   c.startAllBut(c.sound);
   c.pass(20'000);
