@@ -307,15 +307,16 @@ cluster's root. Summaries go to standard error. It needs a server's key, and rea
 *dfs lost ls* [_DIR_]
 	List the names, up to 256 for each file, with its unreadable bytes.
 	A file is _lost_ if all stores that could have the data have answered, and _unavailable_ if
-	one is down. Removing that store by force (*dfs node remove*) turns the second into the first. Snapshots with lost data are named at the end.
+	one is down. Removing that store by force (*dfs node remove*) turns the second into the first. It is _set-aside_ while a store keeps
+	another version of the missing data (*dfs set-aside*). Snapshots with lost data are named at the end.
 
 *dfs lost rm* [_DIR_] [*-y*|*--yes*]
 	Remove the lost files permanently, with their readable parts, and purge the lost files and versions from the trash. Without *--yes* it
-	asks on a terminal, and otherwise only shows the list. Unavailable files, files that change meanwhile, names outside _DIR_ and snapshots
+	asks on a terminal, and otherwise only shows the list. Unavailable and set-aside files, files that change meanwhile, names outside _DIR_ and snapshots
 	stay. So do intact older versions, with their deleted file. The exit code is *3* if only some files could be removed.
 
 *--json*
-	Print entries with *path*, *state* (lost, unavailable or removed), *in* (files, history or snapshot), *ino* and *bytes*.
+	Print entries with *path*, *state* (lost, unavailable, set-aside or removed), *in* (files, history or snapshot), *ino* and *bytes*.
 
 *-0*, *--null*
 	Print only the paths of lost files, unescaped and each ended by NUL.
@@ -365,17 +366,20 @@ Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount
 *dfs node remove* _STORE_ [*--force*]
 	Permanently remove it from the cluster; its disk is refused from then on. Replicas that it still held are rebuilt. Refused (exit
 	code 8) while it holds a last replica, replicas that are yet to be compared after a power failure, or set-aside versions; *--force*
-	discards them.
+	discards them. It is also refused if files would then depend on stores in maintenance.
+
+*dfs node accept*
+	Agree that data survives the loss of fewer machines or zones than before some left. This ends PROTECTION_DEGRADED. It takes no _STORE_.
 
 *dfs node resume*
 	After a power failure, let the stores that are up serve alone, instead of waiting for a second one to compare with. It takes no _STORE_.
 
 *dfs node maintain* _STORE_ [*--for* _TIME_ | *--end*] [*--force*]
 	Let it be down this long (1h; at most 30d) without being replaced. Refused (8) without *--force* if files would be unavailable
-	meanwhile.
+	meanwhile. Other stores in maintenance count as down for this.
 
 *-y*, *--yes*
-	Proceed. Without this, *drain* and *remove* only show their plan.
+	Proceed. Without this, *drain*, *remove* and *accept* only show their plan.
 
 # DFS CLASSES [PATH]
 
@@ -1121,7 +1125,8 @@ if some writes could not be flushed.
 Declares the disk that _STORE_ last used permanently lost. *dfs status* lists the stores whose disks the cluster is waiting for:
 they are down, or have returned with an older disk (a restored copy). Blocks whose last complete replica was on that disk fall back
 to the newest remaining data, on an older disk of that store or on other stores. Later writes are lost, and files may mix old and
-new contents. It also ends the wait for a store that chains have resumed without (STORE_UNCOMPARED).
+new contents. It also ends the wait for a store that chains have resumed without (STORE_UNCOMPARED), and gives up the versions that
+it has set aside (VERSIONS_SET_ASIDE).
 If the store is in service, or no data is waiting for it, nothing is changed.
 
 *-y*, *--yes*
