@@ -96,7 +96,8 @@ Task<Errno> LateComparison::comparePage(BlockPage ours, Pass pass) {
     if (pass.mayHandOver && !served.contains(block))
       err = co_await handOver(block, pass.head, epoch);
     hasHandedOver = hasHandedOver || err == Errno::OK;
-    if (err == Errno::REFUSED) err = co_await setAsideOne(block);
+    // A restored block is set aside too: the disk that takes it has dropped it once already.
+    if (err != Errno::AGAIN) err = co_await setAsideOne(block);
     if (err != Errno::OK) co_return err;
   }
   if (!hasHandedOver) co_return Errno::OK;
@@ -104,7 +105,7 @@ Task<Errno> LateComparison::comparePage(BlockPage ours, Pass pass) {
 }
 
 Task<Errno> LateComparison::handOver(BlockId block, NodeId head, uint64_t epoch) {
-  // REFUSED: the replica has to be set aside instead. AGAIN.
+  // REFUSED: the chain cannot take this replica. AGAIN.
   auto lock = co_await parts_.locks.exclusive(block);
   auto stored = parts_.store.find(block).orDefault(StoredBlock());
   // A manifest is worth only as much as its fragments, so a cold block is decoded and set aside.

@@ -2,7 +2,7 @@
 // What a latecomer does before its replicas of a chain may be overwritten or deleted (C17): it
 // compares them with the chain's, and sets aside each that may have a write which the chain lacks.
 // If the chain has no version of a block at all, nothing competes with the replica here, and the
-// latecomer hands it to the head instead.
+// latecomer also hands it to the head.
 //
 // Thread: the loop's. Owner: Server. Invariants:
 //   1. At most one comparison runs for each chain. It erases a block only for want of space, once that is set aside.

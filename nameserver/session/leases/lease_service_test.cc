@@ -78,7 +78,7 @@ TEST(LeaseService, ASuspendedFileIsReservedThoughNobodyWaitsAndLoggedOnceTheForm
 }
 
 TEST(LeaseService, ASuspendedReleaseThatFollowsTheReclaimReservesTheFile) {
-  Rig<SuspensionLayer> r({{kSessionA}});
+  Rig<SuspensionLayer> r({{kSessionA}, std::nullopt});
   auto caller = r.connect(r.a);
   r.leases.finishReclaim(kSessionA, {});
   r.sendRelease(caller, 7, true);

@@ -45,9 +45,9 @@ dev start store2
 until_true 60 status_lacks 'STORE_\(UNCOMPARED\|SYNCING\|DOWN\)' || fail "it does not compare: $(ask status)"
 status_has 'VERSIONS_SET_ASIDE.*/d/image' || fail "status does not name the file: $(ask status)"
 listed() { ask set-aside ls --json | jq -c '[.entries[] | [.state, .store, .path, .offset]] | sort'; }
-[ "$(listed)" = '[["set-aside","store2","/d/image",4194304],["set-aside","store2","/d/odd\nname",0],["set-aside","store2","/grown",0]]' ] ||
+[ "$(listed)" = '[["set-aside","store2","/created",0],["set-aside","store2","/d/image",4194304],["set-aside","store2","/d/odd\nname",0],["set-aside","store2","/grown",0]]' ] ||
   fail "listed: $(listed)"
-[ "$(ask set-aside ls | wc -l)" = 4 ] || fail "a name has broken the table: $(ask set-aside ls)"
+[ "$(ask set-aside ls | wc -l)" = 5 ] || fail "a name has broken the table: $(ask set-aside ls)"
 
 say "a file that a set-aside version completes is not lost, even while that store is down"
 states() { ask lost ls --json | jq -c '[.entries[] | select(.in == "files") | [.state, .path]]'; }
@@ -65,7 +65,7 @@ until_true 60 status_lacks 'STORE_\(UNHEARD\|SYNCING\|DOWN\)' || fail "it does n
 ask set-aside extract "$ROOT/versions"
 [ "$(stat -c %a "$ROOT/versions")" = 700 ] || fail "others may read the extracted files"
 cmp "$ROOT/image" "$ROOT/versions/store2/files/d/image" || fail "the extracted file is not the synced one"
-[ "$(cat "$ROOT/versions/store2/files/d/$odd" "$ROOT/versions/store2/files/grown" | xargs)" = "new first second" ] || fail "small files differ"
+[ "$(cat "$ROOT/versions/store2/files/d/$odd" "$ROOT/versions/store2/files/"{created,grown} | xargs)" = "new created first second" ] || fail "small files differ"
 ends_with 1 'exists' ask set-aside extract "$ROOT/versions"
 ask set-aside extract "$ROOT/blocks" --blocks --only /d/image
 cmp <(tail -c +4194305 "$ROOT/image" | head -c 4194304) "$ROOT"/blocks/store2/blocks/* || fail "the extracted block differs"
@@ -85,7 +85,8 @@ rm "$M1/clone"
 ends_with 0 'nothing was changed' ask set-aside drop
 ends_with 2 'must begin with /' ask set-aside drop --yes --only ''
 ends_with 0 'dropped 2 versions' ask set-aside drop --yes --only /d
-[ "$(listed)" = '[["set-aside","store2","/grown",0]]' ] || fail "left: $(listed)"
+[ "$(listed)" = '[["set-aside","store2","/created",0],["set-aside","store2","/grown",0]]' ] || fail "left: $(listed)"
+ends_with 0 'dropped 1 version' ask set-aside drop --yes --only /created
 ends_with 0 'dropped 1 version' ask set-aside drop --yes
 until_true 10 status_lacks VERSIONS_SET_ASIDE || fail "the warning stays: $(ask status)"
 [ "$(states)" = '[["lost","/grown"]]' ] || fail "lost ls: $(states)"

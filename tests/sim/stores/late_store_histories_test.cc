@@ -241,7 +241,7 @@ TEST(LateStores, OnlyWhatMayHaveALostWriteIsSetAside) {
   EXPECT_EQ(c.get(c.vfs(0).unlink(kRootInode, "removed", {})), Errno::OK);
   c.pass(8'000);
   c.returnOfSound();
-  EXPECT_EQ(c.setAside(), Texts{"rewritten 2"});
+  EXPECT_EQ(c.setAside(), (Texts{"created", "rewritten 2"}));
   EXPECT_EQ(c.contents("created"), "created");
   EXPECT_EQ(c.contents("rewritten"), "rewritten 4");
 }
@@ -261,7 +261,7 @@ TEST(LateStores, BlocksThatTheChainLacksAreRestoredDurably) {
     c.startStore(c.sound);
     ASSERT_TRUE(c.passUntil([&]() { return !c.hasLatecomers(); }, 60'000));
     c.restartAfterPowerCut();
-    EXPECT_EQ(c.setAside(), Texts());
+    EXPECT_EQ(c.dropSetAside(), Errno::OK);
     c.loseDisk(c.sound);
     for (const auto& name : names) c.expectSaved(1, name);
     c.pass(20'000);
@@ -399,10 +399,9 @@ TEST(LateStores, ALatecomerWithoutRoomKeepsItsReplicas) {
 TEST(LateStores, ALatecomerWithLittleRoomMovesItsReplicasAside) {
   constexpr size_t kFiles = 60, kBytes = 1 << 20;
   LateStoreHistory c;
-  for (size_t i = 0; i < kFiles; ++i) c.saveAs(std::to_string(i).c_str(), "old");
   c.losePowerAfter([&]() {
     for (size_t i = 0; i < kFiles; ++i)
-      c.overwrite(std::to_string(i).c_str(), std::string(kBytes, 'x'));
+      c.saveAs(std::to_string(i).c_str(), std::string(kBytes, 'x'));
   });
   c.startAllBut(c.sound);
   c.pass(20'000);
@@ -445,9 +444,8 @@ TEST(LateStores, AMemberThatLostPowerSecondsBeforeTheOthersIsComparedToo) {
 TEST(LateStores, MoreVersionsThanAReportNamesAreAllKept) {
   constexpr size_t kFiles = 70;
   LateStoreHistory c;
-  for (size_t i = 0; i < kFiles; ++i) c.saveAs(std::to_string(i).c_str(), "old");
   c.losePowerAfter([&]() {
-    for (size_t i = 0; i < kFiles; ++i) c.overwrite(std::to_string(i).c_str(), "new");
+    for (size_t i = 0; i < kFiles; ++i) c.save(0, "file" + std::to_string(i));
   });
   c.startAllBut(c.sound);
   c.pass(20'000);

@@ -85,6 +85,7 @@ class FakeCluster final : public dfs::Cluster {
     ViewChanges().write(view(), 0, audience, b);
   }
   void chainWritten(ChainId) override {}
+  void policyWritten() override {}
   void noteClientChange() override {}
   uint64_t activeMs() override { return 0; }
   bool admits(const Moment& heard) override { return queries_.knows(heard); }
