@@ -140,16 +140,17 @@ TEST(Records, NodesAndChainsComeBackAsTheyWere) {
             "0101006801006e0100770200010061010062"
             "01007a02050000000000000006000000000000000700000000000000");
   EXPECT_EQ(decodeNode(NodeId(1), Bytes(bytes.data(), bytes.size())), node);
-  node.role.isForced = true;
-  node.setAside = {8, {BlockId(9)}};
-  bytes = encodeNode(node);
+  auto late = node;
+  late.role.isForced = true;
+  late.setAside = {8, {BlockId(9)}};
+  bytes = encodeNode(late);
   EXPECT_EQ(hex(bytes),
             "060100000000000000020000000000000003000000000000000400000000000000"
             "0101006801006e0100770200010061010062"
             "01007a02050000000000000006000000000000000700000000000000"
             "0000000000000000000000000000000000"
             "010800000000000000010900000000000000");
-  EXPECT_EQ(decodeNode(NodeId(1), Bytes(bytes.data(), bytes.size())), node);
+  EXPECT_EQ(decodeNode(NodeId(1), Bytes(bytes.data(), bytes.size())), late);
   ChainInfo chain{ChainId(1), 2, 3, {{NodeId(4), MemberState::SYNCING, 5}}};
   bytes = encodeChain(chain);
   EXPECT_EQ(hex(bytes),
