@@ -47,7 +47,7 @@ fi
 
 say "mounting"
 mkdir -p "$mountpoint" 2>/dev/null || true
-if findmnt -n -t fuse.dfs --mountpoint "$mountpoint" > /dev/null 2>&1 && stat "$mountpoint" > /dev/null 2>&1; then
+if findmnt -n -t fuse.dfs,fuseblk.dfs --mountpoint "$mountpoint" > /dev/null 2>&1 && stat "$mountpoint" > /dev/null 2>&1; then
   echo "$mountpoint is mounted already"
 else
   [ -e /dev/fuse ] || modprobe fuse || true

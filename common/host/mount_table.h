@@ -24,7 +24,7 @@ struct FstabEntry {
   std::string point;  // without a trailing slash
   std::string type;
 
-  bool isDfs() const { return type == "dfs" || type == "fuse.dfs"; }
+  bool isDfs() const { return type == "dfs" || type == "fuse.dfs" || type == "fuseblk.dfs"; }
 };
 std::optional<FstabEntry> parseFstabLine(std::string line);
 // None for a comment, or with fewer than three fields.

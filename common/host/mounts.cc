@@ -1,6 +1,7 @@
 #include "common/host/mounts.h"
 
 #include "common/host/mount_table.h"
+#include "common/host/stopwatch.h"
 #include "common/host/subprocess.h"
 #include "common/text/split.h"
 
@@ -20,12 +21,14 @@
 #include <map>
 #include <set>
 #include <sstream>
+#include <thread>
 #include <vector>
 
 namespace dfs {
 namespace {
 
 constexpr int kSymlinksMax = 40;  // as the kernel
+constexpr uint64_t kDetachPatienceMs = 3'000;
 
 std::vector<MountLine> visible(const std::map<int, int>& parents, std::map<int, MountLine>& mounts) {
   // What lies below a later mount keeps its line, and no path leads to it. So each path is walked as the kernel does: from the
@@ -93,6 +96,32 @@ bool leadsThroughDfs(const std::vector<MountLine>& all, const std::string& path)
   return std::ranges::any_of(all, [&](auto& m) { return m.isDfs() && isAtOrBelow(path, m.point); });
 }
 
+int detachInChild(const MountLine& mount, int flags, const Patience& goesOn) {
+  // No signal ends the kernel's wait for the reply to DESTROY, so a thread would keep this process
+  // from exiting.
+  constexpr useconds_t kLookUs = 2'000;
+  pid_t pid = fork();
+  if (pid < 0) return errno;
+  if (pid == 0) {
+    close_range(0, ~0U, 0);
+    _exit(umount2(mount.point.c_str(), flags) == 0 ? 0 : errno);
+  }
+  auto isDetached = [&mount]() {
+    auto now = mountedAt(mount.point).orDefault(MountLine());
+    return now.major != mount.major || now.minor != mount.minor;
+  };
+  for (Stopwatch waited;; usleep(kLookUs)) {
+    int status = 0;
+    pid_t ended = waitpid(pid, &status, WNOHANG);
+    if (ended == pid) return WIFEXITED(status) ? WEXITSTATUS(status) : EINTR;
+    if (ended < 0) return isDetached() ? 0 : EBUSY;  // SIGCHLD is ignored
+    bool isPatient = goesOn ? goesOn(waited.ms()) : waited.ms() < kDetachPatienceMs;
+    if (!isPatient && isDetached()) break;
+  }
+  std::thread([pid]() { waitpid(pid, nullptr, 0); }).detach();
+  return 0;
+}
+
 }  // namespace
 
 std::string mountPath(const std::string& given, const LinkCheck& check) {
@@ -154,12 +183,21 @@ std::vector<MountLine> dfsMounts() {
   return found;
 }
 
+std::string backingDeviceDirectory(uint64_t device) {
+  // Without the suffix, the name is that of the block device itself.
+  return "/sys/class/bdi/" + std::to_string(major(device)) + ":" + std::to_string(minor(device)) +
+         (major(device) == 0 ? "" : "-fuseblk");
+}
+
+void pinMountNamespace() {
+  // The descriptors of an exiting process are released together, before the unmounts that this causes.
+  [[maybe_unused]] static const int kept = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
+}
+
 std::string instanceOfMount(uint64_t device) {
   // Each FUSE mount has a device for its read-ahead, as long as its superblock lives. sysfs reuses no inode number.
-  auto path =
-      "/sys/class/bdi/" + std::to_string(major(device)) + ":" + std::to_string(minor(device));
   struct stat st {};
-  if (stat(path.c_str(), &st) != 0) return "";
+  if (stat(backingDeviceDirectory(device).c_str(), &st) != 0) return "";
   std::string boot;
   std::getline(std::ifstream("/proc/sys/kernel/random/boot_id"), boot);
   return boot + "/" + std::to_string(st.st_ino);
@@ -169,9 +207,12 @@ bool isMountedAnywhere(const MountLine& mount) {
   return !instanceOfMount(makedev(mount.major, mount.minor)).empty();
 }
 
-int detachMount(const std::string& path, bool lazy) {
+int detachMount(const std::string& path, bool lazy, const Patience& goesOn) {
   if (geteuid() == 0) {
-    return umount2(path.c_str(), (lazy ? MNT_DETACH : 0) | UMOUNT_NOFOLLOW) == 0 ? 0 : errno;
+    int flags = (lazy ? MNT_DETACH : 0) | UMOUNT_NOFOLLOW;
+    auto mount = mountedAt(path).orDefault(MountLine());
+    if (mount.isDfs() && mount.isOnBlockDevice()) return detachInChild(mount, flags, goesOn);
+    return umount2(path.c_str(), flags) == 0 ? 0 : errno;
   }
   KJ_IF_MAYBE(mount, mountedAt(path)) {
     if (mount->owner != geteuid()) return EPERM;

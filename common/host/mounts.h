@@ -29,7 +29,8 @@ struct MountLine {
   std::string options;    // of this mount: "ro,nosuid,..."
   bool readOnly = false;  // the file system itself, at whichever place it is mounted
 
-  bool isDfs() const { return type == "fuse.dfs"; }
+  bool isDfs() const { return type == "fuse.dfs" || type == "fuseblk.dfs"; }
+  bool isOnBlockDevice() const { return major != 0; }
 };
 
 kj::Maybe<MountLine> mountedAt(const std::string& path);
@@ -52,10 +53,22 @@ bool isMountedAnywhere(const MountLine& mount);
 std::string instanceOfMount(uint64_t device);
 // Differs for each file system that has had that device number on this machine. Empty if none has it, or /sys does not tell.
 
-int detachMount(const std::string& path, bool lazy);
+std::string backingDeviceDirectory(uint64_t device);
+// Returns the directory in /sys that holds the read-ahead setting of the FUSE mount with that number.
+
+void pinMountNamespace();
+// Keeps a descriptor of this process's mount namespace until the process ends. Every process that
+// holds /dev/fuse of a mount on a block device must call it. Otherwise, if it is the last process in
+// its namespace, its exit unmounts before it closes /dev/fuse, and waits for its own reply for ever.
+
+using Patience = std::function<bool(uint64_t ms)>;  // returns false once the wait is long enough
+
+int detachMount(const std::string& path, bool lazy, const Patience& goesOn = {});
 // Unmounts it: as root by itself, otherwise through fusermount3. 0, or the errno (EBUSY: it is used, and `lazy` is false; EPERM:
 // it is somebody else's; ENOPKG: there is no fusermount3).
 // Blocks while the kernel writes back, so the one who serves the mount must not call it from the thread that serves.
+// On a block device, the kernel also waits for the mount's process after the mount has left the tree.
+// `goesOn` limits that wait, by default to 3 s. The result is then 0, and the unmount continues.
 
 inline constexpr const char* kDescriptionName = "system.dfs.mount";
 // The extended attribute, of any of its inodes, in which a mount tells its MountNote. It needs no server for that.

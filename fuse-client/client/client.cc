@@ -161,6 +161,7 @@ BlockSource& Client::blockSource() {
 void Client::setKernel(KernelCaches& kernel) {
   kernel_.connect(kernel);
   files_.connect(kernel);
+  housekeeper_.setCommitsClosedFiles(!kernel.forwardsSyncs());
 }
 
 void Client::setCallers(Callers& callers) {

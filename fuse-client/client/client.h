@@ -124,6 +124,10 @@ class Client final : public Vfs {
   InodeId top() const override { return session_.top(); }
   bool isReadOnly() const override { return options_.readOnly || session_.restrictions().readOnly; }
   bool isIdle() override { return lifecycle_.isIdle(); }
+  uint32_t metadataFormat() const override { return session_.view().format; }
+  kj::Promise<Errno> saveOwnChanges(uint64_t stallMsMax) override {
+    return soft_(kj::Promise<Errno>(lifecycle_.saveOwnChanges(stallMsMax)));
+  }
   kj::Promise<void> syncAll() override { return lifecycle_.syncAll(); }
   kj::Promise<void> detach() override { return lifecycle_.stop(); }
   StateTransfer& transfer() override { return transfer_; }

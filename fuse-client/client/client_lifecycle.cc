@@ -1,12 +1,14 @@
 #include "fuse-client/client/client_lifecycle.h"
 
 #include "common/async/detached.h"
+#include "common/async/parallel.h"
 #include "common/text/split.h"
 
 namespace dfs {
 namespace {
 
 constexpr uint64_t kAccessesLastMs = 1'000;
+constexpr size_t kFilesSavedAtOnce = 256;  // they share the syncs of their stores
 
 }  // namespace
 
@@ -78,6 +80,45 @@ bool ClientLifecycle::isIdle() {
       return false;
   }
   return parts_.oplog.empty() && !parts_.oplog.hasUnreportedLoss();
+}
+
+Task<Errno> ClientLifecycle::saveUnsaved(std::shared_ptr<uint64_t> progressMs) {
+  std::vector<InodeId> inos;
+  for (auto file : parts_.files.all()) {
+    if (file->dirty() || !file->io().idle() || file->recovering()) inos.push_back(file->ino());
+  }
+  auto result = Errno::OK;
+  auto saveOne = [this, &inos, &result, &progressMs](size_t index) {
+    kj::Promise<Errno> saved = parts_.syncer.fsync(inos[index], false);
+    return saved.then([this, &result, &progressMs](Errno err) {
+      *progressMs = parts_.clock.bootMs();
+      if (err != Errno::OK) result = err;
+    });
+  };
+  co_await forEachIndex(inos.size(), kFilesSavedAtOnce, saveOne);
+  if (!parts_.oplog.allDurable()) {
+    auto err = co_await parts_.oplog.durable();
+    if (result == Errno::OK) result = err;
+  }
+  if (result != Errno::OK) co_return result;
+  auto hasError = [](File* file) { return file->errors().isDueToMount(); };
+  bool isLost =
+      parts_.oplog.hasUnreportedLoss() || std::ranges::any_of(parts_.files.all(), hasError);
+  co_return isLost ? Errno::IO : Errno::OK;
+}
+
+Task<Errno> ClientLifecycle::saveOwnChanges(uint64_t stallMsMax) {
+  auto progressMs = std::make_shared<uint64_t>(parts_.clock.bootMs());
+  auto saved = detached<Errno>(parts_.tasks, saveUnsaved(progressMs)).fork();
+  for (auto nowMs = *progressMs; nowMs < *progressMs + stallMsMax; nowMs = parts_.clock.bootMs()) {
+    auto stalled = parts_.clock.timer()
+                       .afterDelay((*progressMs + stallMsMax - nowMs) * kj::MILLISECONDS)
+                       .then([]() { return std::optional<Errno>(); });
+    auto ended = saved.addBranch().then([](Errno err) { return std::optional(err); });
+    auto err = co_await ended.exclusiveJoin(kj::mv(stalled));
+    if (err) co_return *err;
+  }
+  co_return Errno::TIMED_OUT;
 }
 
 kj::Promise<void> ClientLifecycle::syncAll() {

@@ -43,6 +43,7 @@ class ClientLifecycle {
 
   kj::Promise<void> start();  // as Vfs::attach; a restored client only resumes
   bool isIdle();
+  Task<Errno> saveOwnChanges(uint64_t stallMsMax);  // as in Vfs
   kj::Promise<void> syncAll();
   Task<void> stop();  // as Vfs::detach
 
@@ -52,6 +53,7 @@ class ClientLifecycle {
   Task<void> findRoot();
   kj::Promise<void> unlessLockedOut(kj::Promise<void> saving);
   // Throws if a lockout leaves something unsaved.
+  Task<Errno> saveUnsaved(std::shared_ptr<uint64_t> progressMs);  // sets it to bootMs after each file
   Task<void> saveBeforeEnd();
   Task<void> endSession();
 

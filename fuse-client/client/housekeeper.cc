@@ -45,8 +45,11 @@ void Housekeeper::sweep() {
     files_.recordRisk(*file);
     auto& journal = file->contents().journal();
     if (!journal.empty()) unsavedSinceMs = kj::min(unsavedSinceMs, journal.firstMs());
-    bool due = file->held() && !file->recovering() && file->dirty() &&
-               now >= file->contents().dirtySinceMs() + kPublishAfterMs - kPublishEarlyMs;
+    bool isOld =
+        file->dirty() && now >= file->contents().dirtySinceMs() + kPublishAfterMs - kPublishEarlyMs;
+    bool isClosed = commitsClosedFiles_ && !file->isOpenForWrite() && !file->unlinked() &&
+                    (file->dirty() || !file->io().idle());
+    bool due = file->held() && !file->recovering() && (isOld || isClosed);
     if (due && file->publishing().idle()) flusher_.publishInBackground(*file);
     reporter_.sweep(*file);
     if (!file->idle()) continue;

@@ -23,6 +23,8 @@ class Housekeeper {
   KJ_DISALLOW_COPY(Housekeeper);
 
   Task<void> run();  // for ever
+  void setCommitsClosedFiles(bool commits) { commitsClosedFiles_ = commits; }
+  // If set, each sweep commits all closed files together, so each within a second of its close (Y5).
 
  private:
   void sweep();
@@ -37,6 +39,7 @@ class Housekeeper {
   InodeRefs& refs_;
   WriteReporter& reporter_;
   const uint64_t memoryBytes_;
+  bool commitsClosedFiles_ = false;
 };
 
 }  // namespace dfs

@@ -42,7 +42,8 @@ void BackgroundRoom::changed(int32_t by) {
   KJ_IF_MAYBE(tell, tellKernel_) (*tell)(bound);
 }
 
-kj::Maybe<kj::AutoCloseFd> openFuseControl(uint32_t device) {
+kj::Maybe<kj::AutoCloseFd> openFuseControl(uint32_t deviceMajor, uint32_t deviceMinor) {
+  auto device = deviceMajor << 20 | deviceMinor;  // the kernel's own encoding
   auto controls = fuseControls();
   if (controls.get() < 0) return nullptr;
   kj::AutoCloseFd mine(

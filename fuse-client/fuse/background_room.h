@@ -40,7 +40,7 @@ class BackgroundRoom {
   kj::Maybe<kj::Function<void(uint32_t)>> tellKernel_;
 };
 
-kj::Maybe<kj::AutoCloseFd> openFuseControl(uint32_t device);
+kj::Maybe<kj::AutoCloseFd> openFuseControl(uint32_t deviceMajor, uint32_t deviceMinor);
 // The kernel's settings for the mount with that minor number. Nothing if this process may not have them.
 void tellBackgroundBound(int control, uint32_t bound);
 

@@ -36,9 +36,14 @@ thread_local uint64_t initFlags = 0;
 constexpr uint64_t kHasExpireOnly = uint64_t(1) << 35;
 constexpr uint64_t kDirectIoAllowMmap = uint64_t(1) << 36;
 constexpr uint64_t kInitFlagsWanted =
-    FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS | FUSE_INIT_EXT | kDirectIoAllowMmap;
+    FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS | FUSE_INIT_EXT | kDirectIoAllowMmap |
+    kHasSyncfs;
 // libfuse 3.17 passes HANDLE_KILLPRIV on and 3.14 does not. Its V2 supersedes it.
-constexpr uint64_t kInitFlagsOptional = FUSE_HANDLE_KILLPRIV;
+// A mount that an older program has started keeps running without SYNCFS.
+constexpr uint64_t kInitFlagsOptional = FUSE_HANDLE_KILLPRIV | kHasSyncfs;
+// This bit is saved with the flags of a mount on a block device. Older programs would confuse its
+// device number with another mount's, and the unknown bit makes them refuse to take it over.
+constexpr uint64_t kSavedOnBlockDevice = uint64_t(1) << 63;
 
 thread_local RequestLog* requestLog = nullptr;  // libfuse gives these hooks no context of their own
 
@@ -70,14 +75,6 @@ fuse_in_header headerOf(kj::ArrayPtr<const kj::byte> request) {
   return head;
 }
 
-uint64_t offeredIn(kj::ArrayPtr<const kj::byte> request) {
-  // The kernel's flags in INIT.
-  auto body = request.slice(sizeof(fuse_in_header), request.size());
-  fuse_init_in init{};
-  memcpy(&init, body.begin(), std::min(sizeof init, body.size()));
-  return init.flags | ((init.flags & FUSE_INIT_EXT) != 0 ? uint64_t(init.flags2) << 32 : 0);
-}
-
 }  // namespace
 
 FuseChannel::FuseChannel(kj::UnixEventPort& port, const fuse_lowlevel_ops& ops, void* userdata,
@@ -103,6 +100,8 @@ FuseChannel::~FuseChannel() noexcept(false) {
   requestLog = nullptr;
   // The observer must go before libfuse closes the descriptor.
   observer_ = nullptr;
+  // Nothing could answer DESTROY any more, so the connection is aborted first.
+  if (isOnBlockDevice_ && isOurs()) umount2(mountpoint_.c_str(), MNT_FORCE | MNT_DETACH);
   if (!mountpoint_.empty()) {
     // Closes the descriptor and detaches; but not if the connection was cut before (umount -f, an abort
     // through /sys), and then a dead mount would stay. libfuse goes by the path: once we are detached it would unmount whatever is there now.
@@ -133,6 +132,18 @@ void FuseChannel::mount(kj::StringPtr mountpoint) {
              "mounting failed (FUSE's own message is above); is /dev/fuse there, and are you "
              "allowed to mount?",
              mountpoint);
+  mounted(mountpoint);
+}
+
+bool FuseChannel::mountOn(const LoopDevice& device, kj::StringPtr mountpoint) {
+  pinMountNamespace();
+  isOnBlockDevice_ =
+      device.node.runBeside([&]() { return fuse_session_mount(session_, mountpoint.cStr()) == 0; });
+  if (isOnBlockDevice_) mounted(mountpoint);
+  return isOnBlockDevice_;
+}
+
+void FuseChannel::mounted(kj::StringPtr mountpoint) {
   mountpoint_ = mountpoint.cStr();
   line_ = mountedAt(mountpoint_);
   serveOn(fuse_session_fd(session_));
@@ -202,24 +213,32 @@ void FuseChannel::admit(kj::ArrayPtr<kj::byte> request, bool mayDelay) {
     auto head = headerOf(request);
     auto verdict = (*filter)(head.opcode, static_cast<int32_t>(head.pid));
     if (verdict == Verdict::HOLD) return held_.push_back(kj::heapArray(request.asConst()));
-    if (verdict == Verdict::REFUSE) return refuse(head.unique);
+    if (verdict == Verdict::REFUSE) return answer(head.unique, EIO);
   }
   if (mayDelay && pacer_ != nullptr && pacer_->take(request)) return;
   dispatch(request);
 }
 
-void FuseChannel::refuse(uint64_t unique) {
-  replyWithError(fuse_session_fd(session_), unique, EIO);
+void FuseChannel::answer(uint64_t unique, int error) {
+  replyWithError(fuse_session_fd(session_), unique, error);
   if (requestLog != nullptr) requestLog->answered(unique);
 }
 
 void FuseChannel::dispatch(kj::ArrayPtr<kj::byte> request) {
   auto head = headerOf(request);
   if (head.opcode == FUSE_INIT) {
-    auto offered = offeredIn(request);
+    auto offered = offerIn(request).flags;
     init_ = kj::heapArray(request.asConst());
     initFlags = offered & kInitFlagsWanted;
-    features_ = {(offered & kHasExpireOnly) != 0, (offered & kDirectIoAllowMmap) != 0};
+    features_ = {(offered & kHasExpireOnly) != 0, (offered & kDirectIoAllowMmap) != 0,
+                 isOnBlockDevice_ || (offered & kHasSyncfs) != 0};
+  }
+  auto sync = translateSync(request);
+  if (sync != nullptr) {
+    // After unmount() this process saves everything anyway, and the servers must not delay the detachment.
+    bool isOwn = head.opcode == FUSE_DESTROY || static_cast<pid_t>(head.pid) == unmounter_;
+    if (unmounter_ > 0 && isOwn) return answer(head.unique, 0);
+    request = sync;
   }
   if (head.opcode != FUSE_READ) replies_.finish(head.nodeid);
   if (head.opcode == FUSE_COPY_FILE_RANGE) replies_.finishAll();  // it names only its source
@@ -298,7 +317,7 @@ void FuseChannel::release(kj::FunctionParam<bool(uint64_t node)> isWanted) {
 void FuseChannel::setFilter(kj::Maybe<Filter> filter) {
   filter_ = kj::mv(filter);
   if (pacer_ != nullptr) pacer_->resumeAll();
-  for (auto unique : std::exchange(interrupted_, {})) refuse(unique);
+  for (auto unique : std::exchange(interrupted_, {})) answer(unique, EIO);
   for (auto& request : std::exchange(held_, {})) admit(request);
 }
 
@@ -313,7 +332,7 @@ void FuseChannel::save(schema::FuseState::Builder to) const {
   to.setDeviceMajor(line.major);
   to.setDeviceMinor(line.minor);
   to.setInit(init_);
-  to.setInitFlags(initReplyFlags_);
+  to.setInitFlags(initReplyFlags_ | (isOnBlockDevice_ ? kSavedOnBlockDevice : 0));
 }
 
 void FuseChannel::saveHeld(schema::FuseState::Builder to) const {
@@ -324,11 +343,15 @@ void FuseChannel::saveHeld(schema::FuseState::Builder to) const {
 void FuseChannel::replayInit(schema::FuseState::Reader from) {
   // libfuse needs it. The kernel ignores a second reply.
   dispatch(kj::heapArray<kj::byte>(from.getInit()));
-  uint64_t differing = (initReplyFlags_ ^ from.getInitFlags()) & ~kInitFlagsOptional;
+  auto agreed = from.getInitFlags() & ~kSavedOnBlockDevice;
+  uint64_t differing = (initReplyFlags_ ^ agreed) & ~kInitFlagsOptional;
   auto flags = kj::str("INIT flags 0x", kj::hex(differing));
   KJ_REQUIRE(!ended_ && differing == 0,
              "it needs other FUSE settings, which only a new mount can have", flags);
-  initReplyFlags_ = from.getInitFlags();
+  initReplyFlags_ = agreed;
+  isOnBlockDevice_ = from.getDeviceMajor() != 0;
+  features_.forwardsSyncs = isOnBlockDevice_ || (agreed & kHasSyncfs) != 0;
+  if (isOnBlockDevice_) pinMountNamespace();
 }
 
 void FuseChannel::checkRestore(schema::FuseState::Reader from) {

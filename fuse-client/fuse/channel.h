@@ -6,6 +6,7 @@
 
 #include "common/base/outcome.h"
 #include "common/host/mounts.h"
+#include "fuse-client/fuse/loop_device.h"
 #include "fuse-client/fuse/newer_requests.h"
 #include "fuse-client/fuse/read_replies.h"
 #include "fuse-client/fuse/request_counts.h"
@@ -44,6 +45,8 @@ class FuseChannel {
   // Replaces session(). REQUIRES: it is not mounted yet.
   void mount(kj::StringPtr mountpoint);
   // Throws with the reason. After it run() must be called for anything to be answered.
+  bool mountOn(const LoopDevice& device, kj::StringPtr mountpoint);
+  // Instead of mount(). Returns false if that fails. REQUIRES: the flags name the device's node and have `blkdev`.
   void attach(kj::AutoCloseFd fd);
   // Instead of mount(): one end of a SOCK_SEQPACKET pair whose other end speaks FUSE.
   kj::Promise<void> run();
@@ -82,12 +85,13 @@ class FuseChannel {
   // Instead of mount(), without a device. Throws if restore() would.
 
  private:
+  void mounted(kj::StringPtr mountpoint);
   bool isOurs() const;
   // What is mounted there now is this session.
   bool receive();
   // One request; false when there is none now.
   void admit(kj::ArrayPtr<kj::byte> request, bool mayDelay = true);
-  void refuse(uint64_t unique);
+  void answer(uint64_t unique, int error);
   void dispatch(kj::ArrayPtr<kj::byte> request);
   void replayInit(schema::FuseState::Reader from);
   void serveOn(int fd);
@@ -98,6 +102,7 @@ class FuseChannel {
   std::string mountpoint_;  // empty: never mounted
   kj::Maybe<MountLine> line_;
   pid_t unmounter_ = 0;
+  bool isOnBlockDevice_ = false;
   bool ended_ = false;
   KernelFeatures features_;
   kj::Function<void()> onInit_ = []() {};

@@ -69,7 +69,7 @@ struct InodeProbe::Inode : kj::Refcounted {
   }
   InodeProbe& probe;
   const InodeId ino;
-  std::shared_ptr<kj::AutoCloseFd> fd = std::make_shared<kj::AutoCloseFd>();
+  std::shared_ptr<kj::AutoCloseFd> fd = makeHolderOfMount<kj::AutoCloseFd>();
   kj::ForkedPromise<bool> opened = nullptr;
 };
 
@@ -106,7 +106,7 @@ Task<kj::Own<InodeProbe::Inode>> InodeProbe::open(InodeId ino) {
     auto call = [mount = *mount_, device = fuse_session_fd(session_), ino,
                  result = inode->fd](Progress& progress) {
       auto root = openMountPoint(mount);
-      if (root == nullptr) root = openPrivateMount(device);
+      if (root == nullptr) root = openPrivateMount(mount, device);
       auto fd = geteuid() == 0 ? openByHandle(root, ino) : kj::AutoCloseFd();
       if (fd == nullptr) {
         // Longer than any real name, so that no user can take it.

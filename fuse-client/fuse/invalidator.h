@@ -67,6 +67,7 @@ class Invalidator final : public KernelCaches {
   }
   void withdrawOffers(InodeId ino) override { probe_.withdrawOffers(ino); }
   bool mapsDirectFiles() const override { return features_.mapsDirectFiles; }
+  bool forwardsSyncs() const override { return features_.forwardsSyncs; }
   kj::Maybe<kj::Promise<bool>> endTimeout(InodeId ino) override;
   bool endsNames() const override { return features_.expiresNames; }
   kj::Promise<void> endNames(InodeId directory, std::vector<std::string> names) override;

@@ -3,8 +3,10 @@
 #include <sys/sysmacros.h>
 #include <sys/uio.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 namespace dfs {
 namespace {
@@ -35,7 +37,10 @@ static_assert(sizeof(ExpireName) == 32);
 constexpr int32_t kInvalEntry = 3;
 constexpr uint32_t kExpireOnly = 1;  // its pages stay
 constexpr uint32_t kGetattr = 3;
+constexpr uint32_t kFsyncDirectory = 30;
 constexpr uint32_t kCreate = 35;
+constexpr uint32_t kDestroy = 38;
+constexpr uint32_t kSyncfs = 50;
 constexpr uint32_t kTmpfile = 51;
 constexpr uint32_t kStatx = 52;
 constexpr uint32_t kWithHandle = 1;
@@ -63,6 +68,33 @@ void translateNewer(kj::ArrayPtr<kj::byte> request) {
     return;
   }
   memcpy(request.begin(), &header, sizeof header);
+}
+
+kj::Array<kj::byte> translateSync(kj::ArrayPtr<const kj::byte> request) {
+  struct {  // fuse_in_header, fuse_fsync_in
+    Header header;
+    uint64_t handle;
+    uint32_t flags, padding;
+  } fsync{};
+  if (request.size() < sizeof(Header)) return nullptr;
+  memcpy(&fsync.header, request.begin(), sizeof(Header));
+  auto opcode = std::exchange(fsync.header.opcode, kFsyncDirectory);
+  if (opcode != kSyncfs && opcode != kDestroy) return nullptr;
+  fsync.header.bytes = sizeof fsync;
+  fsync.header.node = 1;
+  fsync.handle = opcode == kSyncfs ? kSyncfsHandle : kUnmountHandle;
+  return kj::heapArray(reinterpret_cast<const kj::byte*>(&fsync), sizeof fsync);
+}
+
+InitOffer offerIn(kj::ArrayPtr<const kj::byte> init) {
+  constexpr uint32_t kHasMoreFlags = 1U << 30;
+  struct {  // fuse_in_header, and the start of fuse_init_in
+    Header header;
+    uint32_t major, minor, readAhead, flags, moreFlags;
+  } offer{};
+  memcpy(&offer, init.begin(), std::min(sizeof offer, init.size()));
+  uint64_t more = (offer.flags & kHasMoreFlags) != 0 ? offer.moreFlags : 0;
+  return {offer.minor, offer.flags | more << 32};
 }
 
 ParallelWritesFlag::ParallelWritesFlag(bool set) {

@@ -4,6 +4,7 @@
 //
 //   TMPFILE (Linux 6.1)  a CREATE of the name "/", which no other CREATE has
 //   STATX (Linux 6.6)    a GETATTR with the descriptor kStatxHandle, which no open file has
+//   SYNCFS, DESTROY      an FSYNCDIR of the root with the descriptor kSyncfsHandle or kUnmountHandle
 //
 // Thread: any. What the kernel sends is checked by libfuse afterwards, as any request.
 
@@ -17,15 +18,26 @@
 namespace dfs {
 
 inline constexpr uint64_t kStatxHandle = ~uint64_t(0);
+inline constexpr uint64_t kSyncfsHandle = ~uint64_t(1), kUnmountHandle = ~uint64_t(2);
+inline constexpr uint64_t kHasSyncfs = uint64_t(1) << 44;  // an INIT flag of protocol 7.47
 inline constexpr const char* kUnnamed = "/";
 
 struct KernelFeatures {
   // From INIT. Distributions backport them, so the kernel's version says nothing.
   bool expiresNames = false;     // expireName()
   bool mapsDirectFiles = false;  // MAP_SHARED works with FOPEN_DIRECT_IO
+  bool forwardsSyncs = false;    // sync(2) and syncfs(2) arrive as SYNCFS
 };
 
+struct InitOffer {
+  uint32_t minor = 0;  // of the protocol
+  uint64_t flags = 0;
+};
+InitOffer offerIn(kj::ArrayPtr<const kj::byte> init);
+
 void translateNewer(kj::ArrayPtr<kj::byte> request);
+kj::Array<kj::byte> translateSync(kj::ArrayPtr<const kj::byte> request);
+// Returns a new request, since SYNCFS and DESTROY are too short to be changed in place. It is empty for all others.
 
 class ParallelWritesFlag {
   // FOPEN_PARALLEL_DIRECT_WRITES, which libfuse 3.14 cannot set. It lives while this thread answers one OPEN or CREATE.

@@ -196,6 +196,9 @@ void release(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
 }
 void fsync(fuse_req_t req, fuse_ino_t ino, int dataOnly, fuse_file_info* fi) {
   FileHandle handle = fi == nullptr ? 0 : fi->fh;
+  if (handle == kSyncfsHandle || handle == kUnmountHandle) {
+    return with(req, [&](FuseOps& o, Request& r) { return o.syncfs(r, handle == kUnmountHandle); });
+  }
   with(req,
        [&](FuseOps& o, Request& r) { return o.fsync(r, o.inode(ino), dataOnly != 0, handle); });
 }

@@ -66,6 +66,7 @@ class FuseOps {
   Task<void> flush(Request& r, FileHandle handle, uint64_t lockOwner);
   Task<void> release(Request& r, FileHandle handle);
   Task<void> fsync(Request& r, InodeId ino, bool dataOnly, FileHandle handle = 0);
+  Task<void> syncfs(Request& r, bool isUnmount);  // for SYNCFS and DESTROY (Y5)
 
   Task<void> getlk(Request& r, FileHandle handle, FileLock lock);
   Task<void> lock(Request& r, FileHandle handle, FileLock lock, bool wait,

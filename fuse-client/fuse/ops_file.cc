@@ -124,4 +124,24 @@ Task<void> FuseOps::fsync(Request& r, InodeId ino, bool dataOnly, FileHandle han
   r.error(err);
 }
 
+Task<void> FuseOps::syncfs(Request& r, bool isUnmount) {
+  // Only syncfs(2) is about this mount, and returns errors to a program. So it alone waits as long
+  // as fsync does, and clears them. sync(2) and an unmount must let the machine shut down.
+  constexpr uint64_t kStallMsMax = 30'000;
+  auto isSyncfs = [this, isUnmount, tid = r.context().pid]() {
+    return !isUnmount && callers_.systemCall(tid) == SystemCall::SYNCS_MOUNT;
+  };
+  auto err = co_await vfs_.saveOwnChanges(kStallMsMax);
+  if (err == Errno::OK) err = unreportedSyncError_;
+  if (err != Errno::OK && isSyncfs()) {
+    auto synced = co_await vfs_.fsync(vfs_.root(), false);
+    if (auto earlier = takeUnreportedSyncError(); synced == Errno::OK) synced = earlier;
+    if (synced != Errno::OK || err == Errno::TIMED_OUT) err = synced;
+  } else if (err == Errno::TIMED_OUT) {
+    KJ_LOG(WARNING, "a sync or an unmount stops waiting for the servers; the mount keeps trying");
+    err = Errno::IO;
+  }
+  r.error(err);
+}
+
 }  // namespace dfs

@@ -1,9 +1,26 @@
 #include "fuse-client/fuse/own_root.h"
 
+#include "fuse-client/fuse/loop_device.h"
+
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/mount.h>
+#include <sys/sysmacros.h>
 
 namespace dfs {
+namespace {
+
+kj::AutoCloseFd mountExisting(const char* type, const char* key, const std::string& value,
+                              bool isReadOnly = false) {
+  kj::AutoCloseFd context(fsopen(type, FSOPEN_CLOEXEC));
+  if (fsconfig(context, FSCONFIG_SET_STRING, key, value.c_str(), 0) != 0 ||
+      (isReadOnly && fsconfig(context, FSCONFIG_SET_FLAG, "ro", nullptr, 0) != 0) ||
+      fsconfig(context, FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) != 0)
+    return {};
+  return kj::AutoCloseFd(fsmount(context, FSMOUNT_CLOEXEC, 0));
+}
+
+}  // namespace
 
 std::optional<struct statx> cachedStat(int fd) {
   struct statx st {};
@@ -20,12 +37,16 @@ kj::AutoCloseFd openMountPoint(const MountLine& mount) {
   return isOnMount(cachedStat(root), mount) ? kj::mv(root) : kj::AutoCloseFd();
 }
 
-kj::AutoCloseFd openPrivateMount(int device) {
-  kj::AutoCloseFd context(fsopen("fuse", FSOPEN_CLOEXEC));
-  if (fsconfig(context, FSCONFIG_SET_STRING, "fd", std::to_string(device).c_str(), 0) != 0 ||
-      fsconfig(context, FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) != 0)
-    return {};
-  return kj::AutoCloseFd(fsmount(context, FSMOUNT_CLOEXEC, 0));
+kj::AutoCloseFd openPrivateMount(const MountLine& mount, int device) {
+  if (!mount.isOnBlockDevice()) return mountExisting("fuse", "fd", std::to_string(device));
+  auto node = DeviceNode::make(makedev(mount.major, mount.minor), "device");
+  if (!node) return {};
+  // The kernel refuses a mode that differs from the file system's, which a remount may have changed.
+  auto root = mountExisting("fuseblk", "source", node->path());
+  if (root == nullptr) root = mountExisting("fuseblk", "source", node->path(), true);
+  // Once the connection has ended, the loop device may be another mount's.
+  pollfd connection{device, 0, 0};
+  return poll(&connection, 1, 0) == 0 ? kj::mv(root) : kj::AutoCloseFd();
 }
 
 }  // namespace dfs

@@ -21,7 +21,7 @@ constexpr std::pair<uint32_t, const char*> kKinds[] = {
     {FUSE_FSYNCDIR, "fsync"},        {FUSE_GETLK, "lock"},          {FUSE_SETLK, "lock"},
     {FUSE_SETLKW, "lock"},           {FUSE_CREATE, "create"},       {FUSE_FORGET, "forget"},
     {FUSE_BATCH_FORGET, "forget"},   {FUSE_FALLOCATE, "fallocate"}, {FUSE_LSEEK, "lseek"},
-    {FUSE_COPY_FILE_RANGE, "copy"},
+    {FUSE_COPY_FILE_RANGE, "copy"},  {FUSE_SYNCFS, "fsync"},         {FUSE_DESTROY, "fsync"},
 };
 
 }  // namespace

@@ -83,6 +83,8 @@ SystemCall classifySystemCall(const std::string& line) {
     case SYS_symlinkat:
     case SYS_unlinkat:
       return SystemCall::CHANGES_NAME;
+    case SYS_syncfs:
+      return SystemCall::SYNCS_MOUNT;
     default:
       return SystemCall::OTHER;
   }

@@ -15,6 +15,7 @@ enum class SystemCall {
   CHANGES_NAME,      // walks to a directory, then may lock it
   RENAMES,           // that too
   RENAMES_NO_REPLACE,
+  SYNCS_MOUNT,  // syncfs(2), which returns errors, unlike sync(2)
   OTHER,
   UNNUMBERED,  // of a 32-bit program, or of a thread of the kernel's
 };

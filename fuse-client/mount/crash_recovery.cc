@@ -69,7 +69,8 @@ void CrashRecovery::arm(const MountOptions& options, const FuseChannel& channel,
 
   auto program = openForSupervisor("/proc/self/exe", O_PATH);
   threadStat_ = openForSupervisor("/proc/thread-self/stat", O_RDONLY);
-  KJ_IF_MAYBE(control, openFuseControl(state.getFuse().getDeviceMinor())) {
+  auto fuse = state.getFuse();
+  KJ_IF_MAYBE(control, openFuseControl(fuse.getDeviceMajor(), fuse.getDeviceMinor())) {
     abort_ = kj::AutoCloseFd(openat(*control, "abort", O_WRONLY | O_CLOEXEC));
   }
   if (abort_ == nullptr) abort_ = openForSupervisor("/dev/null", O_WRONLY);

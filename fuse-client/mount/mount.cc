@@ -3,6 +3,7 @@
 #include "common/async/retry.h"
 #include "common/async/waiting.h"
 #include "common/base/limits.h"
+#include "common/cluster/versions.h"
 #include "common/host/descriptors.h"
 #include "common/host/group_memory.h"
 #include "common/host/launch.h"
@@ -35,8 +36,7 @@ constexpr uint32_t kWorkersMax = 4;
 
 void raiseReadAhead(const MountLine& m) {
   // Only root may; without it reads come in pieces of 128 KiB and all works.
-  std::ofstream file("/sys/class/bdi/" + std::to_string(m.major) + ":" + std::to_string(m.minor) +
-                     "/read_ahead_kb");
+  std::ofstream file(backingDeviceDirectory(makedev(m.major, m.minor)) + "/read_ahead_kb");
   file << (kReadAheadBytes >> 10);
 }
 
@@ -186,11 +186,29 @@ void Mount::replyOnWorkers() {
   ops_.setReplies(channel_.replies());
 }
 
+bool Mount::mountOnLoopDevice() {
+  // Older programs do not recognize such a mount, and a read-only one has nothing to sync.
+  if (geteuid() != 0 || vfs_->isReadOnly() ||
+      !supports(vfs_->metadataFormat(), Feature::BLOCK_DEVICE_MOUNTS) ||
+      std::ranges::count(options_.fuseOptions, "auto_unmount") != 0 || !syncNeedsBlockDevice())
+    return false;
+  auto options = options_;
+  options.source = blockSourceName(options_.source);
+  if (auto device = LoopDevice::attach(options.source)) {
+    options.fuseOptions.insert(options.fuseOptions.end(), {"blkdev", "blksize=4096"});
+    channel_.configure(tableOf(options), &ops_, flagsOf(options));
+    if (channel_.mountOn(*device, options.mountpoint.c_str())) return true;
+  }
+  KJ_LOG(INFO, "sync(2) will not reach this mount, because it cannot use a loop device");
+  return false;
+}
+
 void Mount::mountInKernel() {
-  if (vfs_->isReadOnly() && !options_.readOnly) {
+  if (!mountOnLoopDevice()) {
     auto flags = flagsOf(options_);
-    flags.options.emplace_back("ro");
+    if (vfs_->isReadOnly() && !options_.readOnly) flags.options.emplace_back("ro");
     channel_.configure(tableOf(options_), &ops_, flags);
+    channel_.mount(options_.mountpoint.c_str());
   }
   makeInvalidator();
   channel_.onInit([this]() {
@@ -198,7 +216,6 @@ void Mount::mountInKernel() {
     armRecovery();
     watchSupervisor();
   });
-  channel_.mount(options_.mountpoint.c_str());
   replyOnWorkers();
 }
 
@@ -222,7 +239,7 @@ void Mount::controlKernel(const MountLine& line) {
     notifier_ = kj::heap<Notifier>(env_.clock, *vfs_, ops_, *invalidator_, line, channel_.device(),
                                    notifyOptionsOf(options_));
   }
-  auto control = openFuseControl(line.minor);
+  auto control = openFuseControl(line.major, line.minor);
   KJ_IF_MAYBE(fd, control) {
     ops_.serving().room.setBy(
         [fd = kj::mv(*fd)](uint32_t bound) { tellBackgroundBound(fd, bound); });
@@ -255,7 +272,7 @@ void Mount::startNotifier() {
 }
 
 void Mount::startGuard() {
-  KJ_IF_MAYBE(control, openFuseControl(minor(device_))) guard_.watch(*control);
+  KJ_IF_MAYBE(control, openFuseControl(major(device_), minor(device_))) guard_.watch(*control);
 }
 
 MountNote Mount::describe() {

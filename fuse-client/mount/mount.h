@@ -55,6 +55,7 @@ class Mount {
 
  private:
   VfsOptions vfsOptions();
+  bool mountOnLoopDevice();  // returns false if that is not needed or not possible (Y5)
   void mountInKernel();
   void replyOnWorkers();
   void makeInvalidator();

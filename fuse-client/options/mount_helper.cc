@@ -62,7 +62,7 @@ void refuse(const std::string& path, int reason) {
 
 bool isHelperName(const std::string& program) {
   auto name = program.substr(program.rfind('/') + 1);
-  return name == "mount.dfs" || name == "mount.fuse.dfs";
+  return name == "mount.dfs" || name == "mount.fuse.dfs" || name == "mount.fuseblk.dfs";
 }
 
 HelperCall readHelperCall(const std::vector<std::string>& args) {
@@ -106,6 +106,8 @@ HelperCall readHelperCall(const std::vector<std::string>& args) {
   }
   if (!call.wrong.empty()) return call;
   call.source = places[0];
+  // For a remount, mount(8) passes the source as the mount table shows it (loop_device.h).
+  if (call.source.ends_with(':')) call.source += '/';
   auto source = parseClusterSource(call.source);
   call.wrong = source.wrong;
   call.args.push_back(places[1]);

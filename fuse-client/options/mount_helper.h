@@ -12,7 +12,7 @@
 namespace dfs {
 
 bool isHelperName(const std::string& program);
-// "mount.dfs", "mount.fuse.dfs", in whichever directory.
+// "mount.dfs", "mount.fuse.dfs" or "mount.fuseblk.dfs", in whichever directory.
 
 struct HelperCall {
   std::vector<std::string> args;  // the same for dfs-mount, without its name

@@ -2,6 +2,7 @@
 
 #include "common/host/descriptors.h"
 #include "common/host/group_memory.h"
+#include "common/host/mounts.h"
 #include "common/host/stopwatch.h"
 #include "common/program/config.h"
 #include "common/program/process.h"
@@ -94,6 +95,7 @@ class Supervisor {
     takeGuardName();
     close_range(3, worker_.socket.get() - 1, 0);
     close_range(worker_.socket.get() + 1, ~0U, 0);
+    pinMountNamespace();
     if (options_.detaches) {
       setsid();
       quiet(STDERR_FILENO);

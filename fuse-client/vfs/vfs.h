@@ -193,6 +193,7 @@ class KernelCaches {
 
   virtual void withdrawOffers(InodeId) {}  // those for which the kernel has not asked yet
   virtual bool mapsDirectFiles() const { return false; }  // with MAP_SHARED; see Opened::direct
+  virtual bool forwardsSyncs() const { return true; }     // sync(2) reaches the mount (Y5)
   virtual kj::Maybe<kj::Promise<bool>> endTimeout(InodeId) { return nullptr; }
   // Of its attributes: from when it resolves the kernel asks for them; null: from now on. False: it does not know the inode
   // (yet).
@@ -503,6 +504,10 @@ class Vfs {
   virtual InodeId top() const { return kRootInode; }  // the root, or this machine's subtree (A14)
   virtual bool isReadOnly() const { return false; }   // by option or by key; known after attach()
   virtual bool isIdle() { return false; }  // it has no change to send, and no write error to report
+  virtual uint32_t metadataFormat() const { return 0; }  // of the cluster; known after attach()
+  virtual kj::Promise<Errno> saveOwnChanges(uint64_t /*stallMsMax*/) { return Errno::OK; }
+  // Makes all changes of this client durable, and asks no server if they are. Unlike fsync() it clears
+  // no error. TIMED_OUT: nothing more has become durable for that long, and the work continues.
   virtual kj::Promise<void> syncAll() = 0;
   virtual kj::Promise<void> detach() = 0;
   // A clean unmount: all is synced and published, the session is ended. Throws if data could not be

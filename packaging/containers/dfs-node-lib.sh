@@ -7,7 +7,7 @@ say() { echo "${0##*/}: $*" >&2; }
 die() { say "$*"; exit 1; }
 on_node() { PATH=$PATH:/sbin:/bin nsenter --target 1 --mount -- "$@"; }
 property() { on_node systemctl show --value --property "$1" "$unit"; }
-is_mounted() { findmnt --task "${observer:-1}" --nocanonicalize --types fuse.dfs --mountpoint "$mountpoint" > /dev/null; }
+is_mounted() { findmnt --task "${observer:-1}" --nocanonicalize --types fuse.dfs,fuseblk.dfs --mountpoint "$mountpoint" > /dev/null; }
 
 check_node() {
   on_node test -d /run/systemd/system || die "no systemd found: the pod needs hostPID and privileged, and the node must run systemd"
@@ -67,10 +67,10 @@ runs_other_copy() { # NOTE: of a mount, which may be somebody else's
 }
 
 upgrade_mounts() { # to $copy, one at a time
-  local minor path note said
-  while IFS=': ' read -r _ minor path; do
+  local major minor path note said
+  while IFS=': ' read -r major minor path; do
     printf -v path %b "$path"
-    note=/proc/${observer:-1}/root/run/dfs/mounts/$((minor & 255 | minor >> 8 << 20))
+    note=/proc/${observer:-1}/root/run/dfs/mounts/$((minor & 255 | major << 8 | minor >> 8 << 20))
     runs_other_copy "$note.json" || continue
     if [ ! -S "$note.remount" ]; then
       [[ ${too_old:-} = *"<$path>"* ]] || say "$path is too old to be upgraded in use. It keeps its version until it is mounted again"
@@ -80,7 +80,7 @@ upgrade_mounts() { # to $copy, one at a time
     else
       say "not upgraded, will try again: $said"
     fi
-  done < <(findmnt --task "${observer:-1}" --raw --noheadings --types fuse.dfs --output MAJ:MIN,TARGET | sort -suk 1,1)
+  done < <(findmnt --task "${observer:-1}" --raw --noheadings --types fuse.dfs,fuseblk.dfs --output MAJ:MIN,TARGET | sort -suk 1,1)
 }
 
 keep_upgrading() { # while this script runs, and less and less often: a refused attempt can pause a mount for seconds

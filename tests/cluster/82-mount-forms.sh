@@ -10,7 +10,7 @@ gone() { ! mounted "$1" && ! pgrep -f -- "$1" > /dev/null; }
 # mount(8) and umount(8) look for helpers in /sbin alone. Ours stand there for the time of the test, one test at a time.
 exec 9> /run/lock/dfs-test-helpers
 flock 9
-helpers="mount.dfs mount.fuse.dfs umount.fuse.dfs"
+helpers="mount.dfs mount.fuse.dfs mount.fuseblk.dfs umount.fuse.dfs umount.fuseblk.dfs"
 extra_cleanup() {
   local h
   timeout 30 "$DFS" dev down --root "$ROOT/c" > /dev/null 2>&1
@@ -134,12 +134,20 @@ say "two mounts of different directories are one tree"
 mnt "$ns,$ns:/top" "$B" -o "log_file=$ROOT/b.log"
 echo across > "$B/sub/g"
 [ "$(cat "$A/g")" = across ]
-findmnt -n -o SOURCE,FSTYPE "$A" | grep -q "^$ns:/top/sub *fuse.dfs" || fail "$(findmnt "$A")"
+findmnt -n -o SOURCE,FSTYPE "$A" | grep -qE "^$ns:/top/sub *fuse(blk)?.dfs" || fail "$(findmnt "$A")"
 findmnt -n -o SOURCE "$B" | grep -q "^$ns,$ns:/top" || fail "$(findmnt "$B")"
 [ "$(code mnt "$ns:/top" "$B")" = 32 ]
 says "mounted there already"
 umount "$B"
 gone "$B" || fail "umount returned before all was saved: $(pgrep -af -- "$B"; grep -F " $B " /proc/self/mountinfo)"
+
+say "mount -a recognizes the mount of a line in fstab"
+echo "$ns:/ $B dfs _netdev,log_file=$ROOT/b.log 0 0" > "$ROOT/fstab"
+mount -a -T "$ROOT/fstab"
+mount -a -T "$ROOT/fstab" || fail "it mounts again: $(findmnt "$B")"
+mount -o remount,nodev "$B"
+df "$B" | grep -q "^$ns:" || fail "df does not name the cluster: $(df "$B")"
+umount "$B"
 
 say "a mount that another file system covers is in nobody's way"
 mkdir -p "$ROOT/covered/m"

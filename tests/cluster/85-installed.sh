@@ -19,7 +19,7 @@ for file in usr/local/bin/{dfs,dfs-http,dfs-mount,dfs-nameserver,dfs-s3,dfs-stor
   usr/local/lib/{sysusers,tmpfiles}.d/dfs.conf usr/local/share/doc/dfs/examples/{fstab,client.toml,http.toml,name.toml,s3.toml,store.toml}; do
   [ -s "$file" ] || fail "not installed: $file"
 done
-for helper in mount.dfs mount.fuse.dfs umount.dfs umount.fuse.dfs; do
+for helper in mount.dfs mount.fuse.dfs mount.fuseblk.dfs umount.dfs umount.fuse.dfs umount.fuseblk.dfs; do
   [ -L "usr/sbin/$helper" ] && [ -L "usr/local/sbin/$helper" ] || fail "no $helper"
 done
 ends_with 0 'over S3' usr/local/bin/dfs-s3 --help

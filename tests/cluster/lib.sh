@@ -54,6 +54,8 @@ finish() {
   declare -F extra_cleanup > /dev/null && extra_cleanup
   [ ${#CONTAINERS[@]} -eq 0 ] || kill -9 "${CONTAINERS[@]}"
   [ -e "$ROOT/c/cluster.json" ] && timeout 60 "$DFS" dev down --root "$ROOT/c" > /dev/null 2>&1
+  # The unmount of a stopped mount on a loop device would wait for it, unless it is forced.
+  grep -F " $ROOT/" /proc/self/mountinfo | awk '/ - fuseblk\.dfs / {print $5}' | sort -r | while read -r m; do umount -cilf "$m"; done
   grep -F " $ROOT/" /proc/self/mountinfo | awk '{print $5}' | sort -r | while read -r m; do umount -l "$m"; done
   kill_leftovers
   rm -rf "$ROOT"
@@ -98,7 +100,7 @@ mount_in_container() { # DIRECTORY: dfs-mount gets its own PID namespace and /pr
     "$DFS_MOUNT" "$1" -f --config /dev/null --nameserver "$(name_servers address | paste -sd ,)" &> "$ROOT/c/log/${1##*/}.log" &
   CONTAINERS+=($!)
   disown $!
-  until_true 60 grep -q " $1 .* fuse.dfs " /proc/self/mountinfo || fail "the container does not mount $1"
+  until_true 60 grep -qE " $1 .* fuse(blk)?.dfs " /proc/self/mountinfo || fail "the container does not mount $1"
 }
 look_on() { # Another mount reads names, attributes and beginnings of files all the time, so that nobody has anything to himself.
   local ns
@@ -113,11 +115,11 @@ look_on() { # Another mount reads names, attributes and beginnings of files all 
   disown $!
 }
 pid_of_mount() { # DIRECTORY: of the dfs-mount that serves it. Does not access the mount, which may hang
-  local device owner notes=/run/dfs/mounts
-  read -r device owner < <(awk -v path="$1" '$5 == path && / - fuse\.dfs / { device = $3; owner = $NF }
-    END { sub(/.*user_id=/, "", owner); print substr(device, 3) + 0, owner + 0 }' /proc/self/mountinfo)
+  local major minor device owner notes=/run/dfs/mounts
+  read -r major minor owner < <(awk -v path="$1" '$5 == path && / - fuse(blk)?\.dfs / { device = $3; owner = $NF }
+    END { sub(/.*user_id=/, "", owner); split(device, number, ":"); print number[1] + 0, number[2] + 0, owner + 0 }' /proc/self/mountinfo)
   [ "$owner" = 0 ] || notes=/tmp/dfs-mounts-$owner
-  device=$((device & 0xff | device >> 8 << 20)) # st_dev, for major number 0
+  device=$((minor & 0xff | major << 8 | minor >> 8 << 20)) # st_dev
   jq -e --arg path "$1" 'select(.path == $path and .pid > 1).pid' "$notes/$device.json" | grep . # in a container it is 1
 }
 kill_matching() { "${PROCESSES[@]}" kill "$@"; } # SIGNAL PATTERN: among this test's processes; for those whose pid cannot be known

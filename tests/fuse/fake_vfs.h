@@ -213,6 +213,9 @@ class FakeVfs final : public Vfs {
   kj::Promise<Errno> fsync(InodeId ino, bool dataOnly, FileHandle handle) override {
     return err("fsync", ino, dataOnly, handle);
   }
+  kj::Promise<Errno> saveOwnChanges(uint64_t stallMsMax) override {
+    return err("saveOwnChanges", stallMsMax);
+  }
   kj::Promise<Errno> lock(FileHandle handle, FileLock lock, bool wait,
                           kj::Promise<void> interrupted) override {
     lastLock = lock;

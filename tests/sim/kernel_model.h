@@ -32,6 +32,8 @@ class KernelModel final : public KernelCaches, public Callers, private kj::TaskS
   void withdrawOffers(InodeId ino) override;
   kj::Promise<kj::Own<InodeHold>> lockInode(InodeId ino) override;
   kj::Maybe<kj::Promise<bool>> endTimeout(InodeId directory) override;
+  bool passesSyncs = true;
+  bool forwardsSyncs() const override { return passesSyncs; }
   bool mapsDirectFiles() const override { return traits_.release != KernelTraits::LINUX_6_1; }
   bool endsNames() const override { return endsNames_; }
   kj::Promise<void> endNames(InodeId directory, std::vector<std::string> names) override;

@@ -121,7 +121,7 @@ int runUmountHelper(int argc, char** argv) {
 
 bool isUmountHelper(const std::string& program) {
   auto name = program.substr(program.rfind('/') + 1);
-  return name == "umount.dfs" || name == "umount.fuse.dfs";
+  return name == "umount.dfs" || name == "umount.fuse.dfs" || name == "umount.fuseblk.dfs";
 }
 
 }  // namespace

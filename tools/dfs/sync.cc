@@ -22,8 +22,8 @@ int syncMount(const std::string& point) {
   // The kernel's dirty pages of mappings, then what the mount itself has not synced.
   int fd = open(point.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return errno;
-  if (syncfs(fd) != 0) return errno;
-  return fsync(fd) == 0 ? 0 : errno;
+  int reason = syncfs(fd) == 0 ? 0 : errno;
+  return fsync(fd) == 0 || reason != 0 ? reason : errno;
 }
 
 int run(const std::string& path) {
@@ -52,7 +52,7 @@ void addSync(Tool& tool) {
   auto verb = tool.app.add_subcommand("sync", "Flush all writes of a mount to stable storage");
   verb->add_option("path", *path, "A path inside the mount")->required();
   verb->footer(
-      "sync(1) does not reach a FUSE file system. Other mounts are not flushed.\n"
+      "It also works on mounts that sync(1) does not reach. Other mounts are not flushed.\n"
       "Example:\n"
       "  dfs sync /mnt/dfs");
   tool.setAction(verb, [path]() { return run(*path); });

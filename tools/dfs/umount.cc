@@ -47,21 +47,45 @@ bool isStillMounted(const MountLine& mount) {
       kLeftMs, [&mount]() { return !isMountedAnywhere(mount); }, kLookEveryMs);
 }
 
-int awaitEnd(const ProcessId& process, bool lazy, const std::function<bool()>& isSaved) {
-  // The mount's process publishes what is left and ends its session: then nothing waits for it at the next start.
-  bool said = false;
-  for (Stopwatch waited; isAlive(process);) {
-    if (waited.ms() >= kSayMs && !std::exchange(said, true)) {
-      std::cerr << "dfs: unmounted; its process " << process.pid
+class Unmount {
+  // Detaches a mount, and waits until its process has saved everything and ended its session. On a
+  // block device the first step waits for that process too, so both share one time limit.
+ public:
+  Unmount(const MountLine& mount, const ProcessId& process, bool lazy)
+      : mount_(mount), process_(process), lazy_(lazy) {}
+
+  void detach() {
+    int reason = detachMount(mount_.point, lazy_, [this](uint64_t) { return goesOn(); });
+    if (reason != 0) refuse(mount_.point, reason);
+  }
+  int awaitEnd(const std::function<bool()>& isSaved);
+
+ private:
+  bool goesOn() {
+    if (waited_.ms() >= kSayMs && !std::exchange(hasSaid_, true)) {
+      std::cerr << "dfs: unmounted; its process " << process_.pid
                 << " is still flushing writes, and continues if you interrupt this" << std::endl;
-      if (lazy) return kExitOk;
     }
-    if (waited.ms() > kEndMs) {
-      std::cerr << "dfs: unmounted, but its process " << process.pid
-                << " has not exited; its log says what it is waiting for\n";
-      return kExitTimeout;
-    }
-    usleep(kLookEveryMs * 1000);
+    hasGivenUp_ = lazy_ ? hasSaid_ : waited_.ms() > kEndMs;
+    return !hasGivenUp_;
+  }
+
+  const MountLine& mount_;
+  const ProcessId process_;
+  const bool lazy_;
+  Stopwatch waited_;
+  bool hasSaid_ = false, hasGivenUp_ = false;
+};
+
+int Unmount::awaitEnd(const std::function<bool()>& isSaved) {
+  // Who else has it mounted, as a bind mount or in a container, keeps its process.
+  if (!hasGivenUp_ && isStillMounted(mount_)) return kExitOk;
+  while (isAlive(process_) && goesOn()) usleep(kLookEveryMs * 1000);
+  if (hasGivenUp_ && lazy_) return kExitOk;
+  if (hasGivenUp_) {
+    std::cerr << "dfs: unmounted, but its process " << process_.pid
+              << " has not exited; its log says what it is waiting for\n";
+    return kExitTimeout;
   }
   if (!isSaved()) {
     failCommand(kExitFailed, "unmounted, but not everything was saved; see the mount's log");
@@ -94,14 +118,13 @@ int unmountWithoutNote(const MountLine& mount, bool lazy) {
                                   " stays mounted, since its writes are not flushed; `dfs why` "
                                   "says what it waits for, and --lazy detaches it now");
   }
-  int reason = detachMount(mount.point, lazy);
-  if (reason != 0) refuse(mount.point, reason);
-  bool isDead = flushed == ENOTCONN || flushed == ECONNABORTED;
-  if (!flushed || isDead || isStillMounted(mount)) return kExitOk;
   // A process of another PID namespace has another start time here, and is not waited for.
+  Unmount unmount(mount, {described.pid, described.born}, lazy);
+  unmount.detach();
+  bool isDead = flushed == ENOTCONN || flushed == ECONNABORTED;
+  if (!flushed || isDead) return kExitOk;
   // EACCES: this user may not open the top directory, which says nothing about the writes.
-  return awaitEnd({described.pid, described.born}, lazy,
-                  [&]() { return flushed == 0 || flushed == EACCES; });
+  return unmount.awaitEnd([&]() { return flushed == 0 || flushed == EACCES; });
 }
 
 int unmount(const std::string& given, bool lazy) {
@@ -119,11 +142,9 @@ int unmount(const std::string& given, bool lazy) {
   ProcessId process{told.pid, told.born != 0 ? told.born : bornAt(told.pid)};
   // It is dead, or its process is in another PID namespace.
   if (!isAlive(process) && !note.awaitsRecovery()) return unmountWithoutNote(mount, lazy);
-  int reason = detachMount(path, lazy);
-  if (reason != 0) refuse(path, reason);
-  // Who else has it mounted, as a bind mount or in a container, keeps its process.
-  if (isStillMounted(mount)) return kExitOk;
-  return awaitEnd(process, lazy, [&note]() { return !note.awaitsConfirmation(); });
+  Unmount unmount(mount, process, lazy);
+  unmount.detach();
+  return unmount.awaitEnd([&note]() { return !note.awaitsConfirmation(); });
 }
 
 }  // namespace

@@ -212,10 +212,11 @@ class Setup {
   static void adviseOnUpdatedb() {
     // The file is another package's, so it is left to the administrator.
     auto settings = readWholeFile("/etc/updatedb.conf");
-    if (settings.empty() || settings.find("fuse.dfs") != std::string::npos) return;
+    if (settings.empty() || (settings.contains("fuse.dfs") && settings.contains("fuseblk.dfs")))
+      return;
     printStep(
-        "add fuse.dfs to PRUNEFS in /etc/updatedb.conf, or updatedb walks the whole cluster each "
-        "night");
+        "add fuse.dfs and fuseblk.dfs to PRUNEFS in /etc/updatedb.conf, or updatedb walks the "
+        "whole cluster each night");
   }
 
   void mount() {

@@ -17,7 +17,7 @@ class EchoThread::Walker {
   Walker(MountLine mount, int device) : mount_(kj::mv(mount)), device_(device) {}
 
   int perform(const EchoCall& call) {
-    if (root_ == nullptr) root_ = openPrivateMount(device_);
+    if (root_ == nullptr) root_ = openPrivateMount(mount_, device_);
     if (root_ == nullptr) root_ = openMountPoint(mount_);
     if (root_ == nullptr) return ENODEV;
     using Kind = EchoCall::Kind;
@@ -110,7 +110,7 @@ class EchoThread::Walker {
 };
 
 EchoThread::EchoThread(MountLine mount, int device)
-    : device_(device), walker_(std::make_shared<Walker>(kj::mv(mount), device)) {}
+    : device_(device), walker_(makeHolderOfMount<Walker>(kj::mv(mount), device)) {}
 
 EchoThread::~EchoThread() noexcept(false) = default;
 

@@ -36,7 +36,7 @@ systemctl disable dfs-s3
 systemd-analyze security | grep dfs-
 umount /mnt/all
 check "an automount mounts at the first use" timeout 60 touch /home/first
-check "it is the cluster's" eval 'findmnt -n /home | grep -q fuse.dfs'
+check "it is the cluster's" eval 'findmnt -n /home | grep -qE "fuse(blk)?.dfs"'
 systemctl restart dfs-nameserver
 check "the name server starts again while /home is on DFS" healthy
 systemd-run --quiet --scope --property=SendSIGHUP=yes --unit=session-9 dfs-mount /mnt/hand
@@ -62,7 +62,7 @@ check "what was written through fstab's mount was saved" grep -x "by fstab" /hom
 mkdir /mnt/all
 dfs-mount /mnt/all
 check "what was written through a session's mount was saved" grep -x "by hand" /mnt/all/h
-check "fstab mounts at boot without an automount" findmnt -t fuse.dfs /mnt/plain
+check "fstab mounts at boot without an automount" findmnt -t fuse.dfs,fuseblk.dfs /mnt/plain
 systemctl stop dfs-storaged
 chown -R root: /data/store
 systemctl start dfs-storaged

@@ -6,7 +6,7 @@ machines 7
 key() { on "$1" "grep -h privateKey /etc/dfs/keys/*/machine.json; pgrep ^dfs-mount"; }
 with_systemd host1
 on host1 "echo 'PRUNEFS=\"nfs\"' > /etc/updatedb.conf"
-says host1 "dfs init --zone a" 'add fuse.dfs to PRUNEFS'
+says host1 "dfs init --zone a" 'add fuse.dfs and fuseblk.dfs to PRUNEFS'
 on host1 "for n in \$(seq 40); do echo \$n > /mnt/dfs/f\$n; done; mkdir /mnt/dfs/share" > /dev/null
 
 say "four at once"
