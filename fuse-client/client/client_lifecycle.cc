@@ -101,7 +101,10 @@ Task<Errno> ClientLifecycle::saveUnsaved(std::shared_ptr<uint64_t> progressMs) {
     if (result == Errno::OK) result = err;
   }
   if (result != Errno::OK) co_return result;
-  auto hasError = [](File* file) { return file->errors().isDueToMount(); };
+  auto hasError = [](File* file) {
+    auto copy = file->errors();
+    return copy.takeForMount(true) != Errno::OK;
+  };
   bool isLost =
       parts_.oplog.hasUnreportedLoss() || std::ranges::any_of(parts_.files.all(), hasError);
   co_return isLost ? Errno::IO : Errno::OK;
