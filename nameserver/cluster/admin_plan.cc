@@ -8,6 +8,7 @@
 #include "nameserver/cluster/chain_rules.h"
 #include "nameserver/cluster/class_assignment.h"
 #include "nameserver/cluster/drain_plan.h"
+#include "nameserver/cluster/history_loss.h"
 #include "nameserver/cluster/stripes/stripe_planner.h"
 
 #include <algorithm>
@@ -22,6 +23,10 @@ constexpr uint64_t kMaintenanceSecMax = uint64_t(30) * 86'400;
 std::string movementText(uint64_t bytes) {
   if (bytes == 0) return "no data moves";
   return "up to " + sizeText(static_cast<double>(bytes)) + " will move in the background";
+}
+
+std::string fullClassText(HistoryLoss loss) {
+  return "a class would be nearly full, so " + loss.text() + ": add a store, or remove files";
 }
 
 struct AdminPlanner {
@@ -244,6 +249,11 @@ struct AdminPlanner {
     }
     if (auto conflict = conflictWithMaintenance(); !conflict.empty())
       return {{Errno::BUSY, conflict}};
+    auto loss = historyLossOfRemoval(view, stores, pools.replicas(), node.id);
+    if (loss.bytes != 0 && stores.at(node.id).alive && !command.force) {
+      return {{Errno::BUSY, "when other stores rebuild what " + node.name + " holds, " +
+                                loss.text() + ": add a store, and drain this one first"}};
+    }
     auto heir = std::find_if(stores.begin(), stores.end(),
                              [&](auto& s) { return s.first != node.id && s.second.alive; });
     std::vector<ChainInfo> chains;
@@ -264,7 +274,9 @@ struct AdminPlanner {
     }
     node.role = {Duty::REMOVED, nowSec};
     node.online = false;
-    return granted(removalText(last, dependent), kj::mv(chains), last + dependent != 0);
+    auto text = removalText(last, dependent);
+    if (loss.bytes != 0) text += ". During the rebuild, " + loss.text();
+    return granted(text, kj::mv(chains), last + dependent != 0);
   }
 
   AdminPlan setClass() {
@@ -284,8 +296,13 @@ struct AdminPlanner {
       if (chain != nullptr && !node.isIn(chain->pool.storageClass)) bytes += held;
     }
     if (wanted == StorageClass::SSD) bytes += stores.at(node.id).fragmentBytes;
-    return granted(node.name + " gets class " + name + "; " + movementText(bytes) +
-                   policiesLeftShort());
+    auto hasClass = [](auto& one) { return one.second.pool.storageClass != StorageClass::ANY; };
+    bool separates =
+        std::ranges::any_of(view.chains, hasClass) || Pools(then, pools.settings()).of({}).size() > 1;
+    auto loss = historyLossOfClasses(view, then, stores, pools.replicas(), separates);
+    if (loss.bytes != 0 && !command.force) return {{Errno::BUSY, fullClassText(loss)}};
+    return granted(node.name + " gets class " + name + "; " + movementText(bytes) + ", and " +
+                   loss.text() + policiesLeftShort());
   }
 
   AdminPlan giveUpDisk() {
@@ -329,6 +346,18 @@ std::string shortageFor(uint8_t replicas, uint64_t dataBytes, const View& view, 
          " of data: add a store, or remove files and purge the trash";
 }
 
+std::vector<ChainInfo> chainsRaisedTo(uint8_t replicas, const View& view) {
+  // They lack replicas from then on, so their copying outranks history. That records the consent.
+  std::vector<ChainInfo> chains;
+  for (auto& [id, chain] : view.chains) {
+    if (chain.pool.replicas != 0 || chain.replicas >= replicas || chain.servingCount() == 0)
+      continue;
+    chains.emplace_back(chain).replicas = replicas;
+    chains.back().epoch += 1;
+  }
+  return chains;
+}
+
 AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const Pool& pool,
                            const StoreSummaries& stores, const StoreRegistry& registry,
                            bool hasStatedCount) {
@@ -336,11 +365,19 @@ AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const 
   auto wanted = command.replicas;
   if (wanted == 0 || wanted > kReplicasMax)
     return {{Errno::INVAL, "the replica count is from 1 to " + std::to_string(kReplicasMax)}};
-  auto granted = [wanted](std::string text) {
-    return AdminPlan{.reply = {Errno::OK, kj::mv(text)}, .replicas = wanted};
+  auto raised = command.force ? chainsRaisedTo(wanted, view) : std::vector<ChainInfo>();
+  auto granted = [wanted, &raised](std::string text) {
+    return AdminPlan{.reply = {Errno::OK, kj::mv(text)}, .chains = raised, .replicas = wanted};
   };
+  auto loss = historyLossOfReplicas(view, stores, wanted);
+  auto lossText = loss.bytes == 0 && command.force
+                      ? "history expires early if the stores run short of space meanwhile"
+                      : loss.text();
   // Written all the same, since it ends "auto".
-  if (wanted == current) return granted("the replica count stays " + std::to_string(wanted));
+  if (wanted == current) {
+    return granted("the replica count stays " + std::to_string(wanted) +
+                   (raised.empty() ? "" : "; the missing replicas are copied, and " + lossText));
+  }
   uint64_t dataBytes = 0, coldCopyBytes = 0;
   std::string weakerCode;
   for (auto& [id, chain] : view.chains) {
@@ -365,7 +402,7 @@ AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const 
           ". Files that are older than their directory's replica count follow too: see `dfs policy "
           "ls`";
     if (wanted == 1) text += ". With one replica, any failed disk or damaged block loses data";
-    return granted(text);
+    return granted(raised.empty() ? text : text + ". For missing replicas, " + lossText);
   }
   if (view.chains.size() > chainsMax(wanted) * 3 / 2) {
     return {{Errno::INVAL, "a cluster of this size cannot change to " + std::to_string(wanted) +
@@ -373,7 +410,11 @@ AdminPlan planReplicaCount(const AdminCommand& command, const View& view, const 
   }
   auto shortage = shortageFor(wanted, dataBytes, view, pool, stores, registry);
   if (!shortage.empty() && !command.force) return {{Errno::BUSY, shortage}};
-  return granted(text + " will be copied in the background; " +
+  if (loss.bytes != 0 && !command.force) {
+    return {{Errno::BUSY, "with " + std::to_string(wanted) + " replicas, " + loss.text() +
+                              ": add a store, or remove files and purge the trash"}};
+  }
+  return granted(text + " will be copied in the background, and " + lossText + "; " +
                  (shortage.empty() ? "`dfs status` shows the progress" : shortage) + weakerCode);
 }
 
@@ -391,7 +432,11 @@ AdminPlan planUseOfClasses(const AdminCommand& command, const View& view, const 
     text += ", once each class has stores on enough hosts and zones for " +
             std::to_string(pools.replicas()) + " replicas";
   }
-  text += "; " + movementText(assignClasses(view, view.chains, stores, then).bytesToMove);
+  auto loss = historyLossOfClasses(view, view, stores, pools.replicas(),
+                                   then.of({}).size() > 1 || separateClasses(view).size() > 1);
+  if (loss.bytes != 0 && !command.force) return {{Errno::BUSY, fullClassText(loss)}};
+  text += "; " + movementText(assignClasses(view, view.chains, stores, then).bytesToMove) +
+          ", and " + loss.text();
   return {.reply = {Errno::OK, text}, .useClasses = true};
 }
 

@@ -11,7 +11,7 @@ namespace dfs {
 
 struct AdminPlan {
   AdminReply reply;
-  // What is to be written: a store with its chains, chains alone, a setting, or nothing.
+  // What is to be written: a store or a setting with its chains, chains alone, or nothing.
   std::vector<ChainInfo> chains = {};
   std::optional<NodeInfo> node = {};
   uint8_t replicas = 0;
@@ -21,8 +21,8 @@ struct AdminPlan {
 
 AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const Pools& pools,
                            const StoreRegistry& registry, int64_t nowSec);
-// BUSY, unless it is forced: data would be lost or unavailable, or the stores are too few or too
-// small for more replicas.
+// BUSY, unless it is forced: data would be lost or unavailable, history would expire early, or the stores
+// are too few or too small for more replicas.
 
 std::vector<ChainInfo> chainsWaitingFor(const View& view, NodeId node);
 // Those that nobody serves and whose last whole copy is on that store's disk, as far as is known.

@@ -104,6 +104,7 @@ TEST(Capacity, MoreReplicasAreRefusedIfTheyDoNotFit) {
     return planAdminCommand(command, stores.view, pools, stores.registry, 0).reply.err;
   };
   EXPECT_EQ(raise(9, false), Errno::OK);
+  EXPECT_EQ(raise(10, false), Errno::BUSY);  // it would fit, but history would expire
   EXPECT_EQ(raise(11, false), Errno::BUSY);
   EXPECT_EQ(raise(11, true), Errno::OK);
 }

@@ -84,10 +84,6 @@ std::string historyCostText(const SimulatedDrain& drain) {
          " of the largest consumers' oldest history on those stores expires early";
 }
 
-bool lacksOnlySpareRoom(Obstacle why) {
-  return why >= Obstacle::NO_SPARE_ROOM && why <= Obstacle::NO_SPARE_HDD;
-}
-
 }  // namespace
 
 DrainForecast forecastDrain(const View& view, const StoreSummaries& stores, const Pools& pools,

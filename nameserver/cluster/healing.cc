@@ -35,7 +35,9 @@ class Healer {
         pools_(pools),
         horizon_(horizon),
         state_(view, summaries),
-        search_(view.version) {}
+        search_(view.version) {
+    state_.budget().measureAt(pools.replicas());
+  }
 
   size_t advance() {
     // Does a little, and tells how much, in records visited. 0: it is done.
@@ -68,6 +70,7 @@ class Healer {
             each(chains_, [this](auto& chain) { expectLeaver(chain); }),
             each(chains_, replaceIf(true)),
             each(chains_, replaceIf(false)),
+            each(chains_, [this](auto& chain) { grow(chain); }),
             each(state_.groups(),
                  [this](auto& group) {
                    work_ += group.all.size();
@@ -93,6 +96,18 @@ class Healer {
                                                                : chain.pool.replicas;
   }
 
+  uint8_t replicasWithoutCopying(const ChainInfo& chain, uint8_t wanted) {
+    if (wanted <= chain.replicas) return wanted;
+    auto hasReported = [this](auto& m) {
+      const auto& summary = state_.store(m.node).summary;
+      return isServing(m) && summary.alive && summary.counted;
+    };
+    if (std::ranges::any_of(chain.members, hasReported) && state_.bytesOf(chain) == 0)
+      return wanted;
+    auto present = membersOf(chain, [&](auto& m) { return isServing(m) && state_.stays(chain, m); });
+    return std::clamp<size_t>(present.size(), chain.replicas, wanted);
+  }
+
   void survey(const ChainInfo& chain) {
     auto replicas = replicasFor(chain);
     if (state_.groupOf(chain).isEverything()) progress_.noteChainOfAllClasses();
@@ -102,7 +117,8 @@ class Healer {
       return;
     }
     auto& next = chains_.emplace_back(chain);
-    if (chain.servingCount() != 0) next.replicas = replicas;
+    if (chain.servingCount() != 0) next.replicas = replicasWithoutCopying(chain, replicas);
+    if (next.replicas < replicas) growing_[chain.id] = replicas;
     for (auto& m : chain.members) state_.enter(next, m);
   }
 
@@ -178,8 +194,9 @@ class Healer {
     };
   }
 
-  template <typename Fits> auto checkFor(const ChainInfo& chain, uint64_t spareBytes, Fits fits) {
-    return [this, &chain, spareBytes, fits](const ChainStore& s) {
+  template <typename Fits>
+  auto checkFor(const ChainInfo& chain, uint64_t spareBytes, Fits fits, bool isGrowth = false) {
+    return [this, &chain, spareBytes, fits, isGrowth](const ChainStore& s) {
       auto isApart = [&s](auto& m) { return isServing(m) && s.summary.apart.contains(m.node); };
       if (!fits(s.id)) return Obstacle::SPREAD;
       if (std::ranges::any_of(chain.members, isApart)) return Obstacle::APART;
@@ -189,7 +206,9 @@ class Healer {
                              return state_.store(m.node).storageClass == s.storageClass ||
                                     state_.groupOf(chain).isEverything();
                            });
-      if (state_.budget().admits({s.id, bytes, state_.claimOf(chain, s.id), isWithinClass}))
+      auto claim = state_.claimOf(chain, s.id);
+      if (isGrowth && claim == SpaceClaim::URGENT) claim = SpaceClaim::BACKGROUND;
+      if (state_.budget().admits({s.id, bytes, claim, isWithinClass && !isGrowth}))
         return Obstacle::NONE;
       return lackOfSpareRoom(state_.groupOf(chain).storageClass);
     };
@@ -200,9 +219,15 @@ class Healer {
   }
 
   template <typename Fits>
-  Choice replacement(const Stores& all, const ChainInfo& chain, Fits fits) {
-    return search_.search(all, {}, emptinessFor(chain), checkFor(chain, kBlockBytes, fits),
-                          [](auto&) { return true; });
+  Choice newMember(const ChainInfo& chain, Fits fits, bool isGrowth = false) {
+    auto among = [&](const Stores& all) {
+      return search_.search(all, {}, emptinessFor(chain),
+                            checkFor(chain, kBlockBytes, fits, isGrowth),
+                            [](auto&) { return true; });
+    };
+    auto& group = state_.groupOf(chain);
+    auto choice = among(group.all);
+    return choice.store != nullptr || group.isEverything() ? choice : among(state_.everything().all);
   }
 
   bool add(ChainInfo& chain, Choice choice) {
@@ -229,9 +254,7 @@ class Healer {
         return state_.spread().lack(with(staying, id), chain.replicas) <= lack;
       };
       auto& group = state_.groupOf(chain);
-      auto choice = replacement(group.all, chain, fits);
-      if (choice.store == nullptr && !group.isEverything())
-        choice = replacement(state_.everything().all, chain, fits);
+      auto choice = newMember(chain, fits);
       // A member that refuses more is the store that came closest.
       for (auto& m : chain.members) {
         if (!isServing(m) && state_.store(m.node).takes() && state_.budget().isBelowFloor(m.node) &&
@@ -251,6 +274,36 @@ class Healer {
     if (syncing != chain.members.end() && next != chain.members.end() &&
         state_.hopeless(chain, *syncing))
       *next = {std::exchange(syncing->node, next->node), MemberState::WAITING, 0};
+  }
+
+  Obstacle addReplica(ChainInfo& chain, uint8_t wanted) {
+    // Returns NONE also if the chain has to wait for its turn, or for a move that is under way.
+    if (auto why = state_.atSource(chain); why != Obstacle::NONE) return why;
+    auto staying = membersOf(chain, [&](auto& m) { return state_.stays(chain, m); });
+    if (staying.size() < chain.replicas) return progress_.whyUntaken(chain.id);
+    auto comes = [&](auto& m) { return state_.comes(chain, m); };
+    auto isCounted = [&](auto& m) { return isServing(m) && state_.store(m.node).summary.counted; };
+    if (std::ranges::any_of(chain.members, comes) || std::ranges::none_of(chain.members, isCounted))
+      return Obstacle::NONE;
+    auto lack = state_.spread().lack(staying, wanted);
+    auto fits = [&](NodeId id) { return state_.spread().lack(with(staying, id), wanted) <= lack; };
+    auto choice = newMember(chain, fits, true);
+    if (choice.store == nullptr) return std::max(choice.why, Obstacle::NO_STORE);
+    auto members = chain.members.size();
+    chain.replicas += 1;
+    add(chain, choice);
+    if (chain.members.size() == members) chain.replicas -= 1;
+    return Obstacle::NONE;
+  }
+
+  void grow(ChainInfo& chain) {
+    // A chain that lacks a replica counts as damaged, and its repair outranks history. So its count
+    // rises only together with a member that has been admitted as background work (H9).
+    auto wanted = growing_.find(chain.id);
+    if (wanted == growing_.end() || chain.servingCount() == 0) return;
+    auto why = addReplica(chain, wanted->second);
+    if (chain.replicas < wanted->second) progress_.tallyGrowth(chain, why);
+    if (why != Obstacle::NONE) growing_.erase(wanted);  // evening out may make room for it
   }
 
   void chooseTakers(StoreGroup& group) {
@@ -287,6 +340,7 @@ class Healer {
   }
 
   void rebalance(ChainInfo& chain) {
+    if (growing_.contains(chain.id)) return;
     if (state_.isCounted() && state_.atRest(chain) && !spreadOut(chain) && !moveToClass(chain))
       evenOut(chain);
   }
@@ -356,6 +410,7 @@ class Healer {
   CandidateSearch<ChainStore> search_;
   std::vector<std::pair<const ChainInfo*, uint64_t>> resting_;  // chains at rest, and their bytes
   std::vector<ChainInfo> chains_;                               // the others
+  std::map<ChainId, uint8_t> growing_;  // those of them that are to get a higher count
   Healing result_;
   HealingProgress progress_{state_, result_};
   std::vector<Pass> passes_ = makePasses();

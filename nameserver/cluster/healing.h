@@ -2,8 +2,8 @@
 // Which chains get another member, and which let one go (H1 to H3). A pure function of the view and of what is known of the stores: no
 // move is remembered anywhere, so each goes on under whichever name server leads.
 //
-// A chain gets a member, in this order: for a copy that it lacks; in place of one that is drained; to spread its copies; in place of one
-// of the wrong class; to even out how full the stores of its class are. Only the first three may take a store of another class (J2).
+// A chain gets a member, in this order: for a copy that it lacks; in place of one that is drained; for a higher replica count; to spread
+// its copies; in place of one of the wrong class; to even out how full the stores of its class are. Only the first four may take a store of another class (J2).
 //
 // Invariants:
 //   1. Only chains that serve change. A member goes only when as many others serve, and are alive, as there are to be copies.
@@ -41,6 +41,10 @@ enum class Obstacle {
   MAINTENANCE,    // too many fragments would be on stores that may be stopped
 };
 
+inline bool lacksOnlySpareRoom(Obstacle why) {
+  return why >= Obstacle::NO_SPARE_ROOM && why <= Obstacle::NO_SPARE_HDD;
+}
+
 struct Work {
   // What is still to be copied for one reason.
   size_t chains = 0;
@@ -68,8 +72,8 @@ enum class Horizon { NEXT_STEP, ALL_MOVES };  // the latter is for a forecast, a
 
 Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools,
              Horizon horizon = Horizon::NEXT_STEP);
-// Each serving chain first gets the replica count of its pool. All pools are planned together, since
-// they compete for the stores' space and for the places of invariant 5.
+// Each serving chain gets the replica count of its pool, a higher one only as the copies are admitted.
+// All pools are planned together, since they compete for the stores' space and for the places of invariant 5.
 Task<Healing> healInSlices(const View& view, const StoreSummaries& stores, const Pools& pools,
                            WorkBudget& budget);
 // REQUIRES: the arguments outlive it, and the view's chains do not change meanwhile.

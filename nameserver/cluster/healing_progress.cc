@@ -33,6 +33,12 @@ void HealingProgress::tally(const ChainInfo& chain) {
   if (why == Obstacle::NONE) underWay_ = true;
 }
 
+void HealingProgress::tallyGrowth(const ChainInfo& chain, Obstacle why) {
+  if (chain.members.size() < chain.replicas) return;  // tally() counts it
+  result_.lacking.add({1, state_.bytesOf(chain), why != Obstacle::NONE, why});
+  if (why == Obstacle::NONE) underWay_ = true;
+}
+
 void HealingProgress::tallyFilling() {
   // A store has its share when nothing more comes to it, though all chains could give.
   for (const auto* one : state_.everything().all) {

@@ -14,9 +14,13 @@ class HealingProgress {
 
   void noteUntaken(ChainId chain, Obstacle why) { untaken_[chain] = why; }
   // It needs a member, and no store can be one.
+  Obstacle whyUntaken(ChainId chain) const {
+    return untaken_.contains(chain) ? untaken_.at(chain) : Obstacle::NONE;
+  }
   void noteChainOfAllClasses() { hasChainsOfAll_ = true; }
 
   void tally(const ChainInfo& chain);  // as it is planned
+  void tallyGrowth(const ChainInfo& chain, Obstacle why);  // of one that awaits a higher count
   void tallyFilling();                 // after all chains
 
  private:

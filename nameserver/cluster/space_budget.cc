@@ -22,6 +22,7 @@ SpaceBudget::ClassSpace SpaceBudget::measure(StorageClass storageClass) {
   auto usual =
       std::ranges::find(view_.chains, 0, [](auto& one) { return one.second.pool.replicas; });
   uint8_t replicas = usual == view_.chains.end() ? 1 : usual->second.replicas;
+  replicas = std::max(replicas, replicas_);
   View stores{.nodes = view_.nodes};
   std::map<NodeId, StoreSpace> after;
   for (auto [id, space] : spaces_) {

@@ -17,6 +17,9 @@ class SpaceBudget {
   SpaceBudget(const View& view, const StoreSummaries& stores, BytesComing coming);
   KJ_DISALLOW_COPY(SpaceBudget);
 
+  void measureAt(uint8_t replicas) { replicas_ = replicas; }
+  // Sets the cluster's replica count, which its chains may not have reached yet.
+
   struct Move {
     NodeId to;
     uint64_t bytes;
@@ -43,6 +46,7 @@ class SpaceBudget {
   const View& view_;
   BytesComing coming_;
   std::map<NodeId, StoreSpace> spaces_;  // of those that have reported, and are not lost
+  uint8_t replicas_ = 0;                 // 0: as the chains have it
   std::optional<bool> areClassesSeparate_;
   std::map<StorageClass, Allowance> allowances_;
 };

@@ -60,11 +60,12 @@ Task<Errno> StoreCommands::write(AdminPlan plan) {
     if (!leaves) err = co_await c_.putNode(*plan.node);
     if (err == Errno::OK) err = co_await c_.putChains(kj::mv(plan.chains), plan.losesData);
     if (err == Errno::OK && leaves) err = co_await c_.putNode(*plan.node);
-  } else if (!plan.chains.empty()) {
+  } else if (plan.replicas == 0 && !plan.useClasses) {
     err = co_await c_.putChains(kj::mv(plan.chains));
   } else {
-    // Only the setting is recorded. Healing fits the chains to it, also after a restart.
+    // Healing fits the other chains to the setting, also after a restart.
     err = co_await c_.putPoolSettings(plan.replicas, plan.useClasses);
+    if (err == Errno::OK && !plan.chains.empty()) err = co_await c_.putChains(kj::mv(plan.chains));
   }
   c_.publisher.refresh();
   co_return err;

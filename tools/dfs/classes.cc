@@ -98,7 +98,8 @@ void addClasses(Tool& tool) {
   auto on = verb->add_subcommand("on", "Put small files on SSDs and large ones on hard disks");
   addClusterOptions(tool, on, true);
   on->add_flag("-y,--yes", asked->yes, "Proceed without asking");
-  on->add_flag("--force", asked->force, "Proceed even if the class of a store is not known");
+  on->add_flag("--force", asked->force,
+               "Proceed even if a store's class is not known, or history expires early");
   tool.setAction(verb, [&tool, asked]() { return showClasses(tool.where, *asked); });
   tool.setAction(on, [&tool, asked]() { return turnClassesOn(tool.where, *asked); });
 }

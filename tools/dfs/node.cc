@@ -127,7 +127,8 @@ void addNode(Tool& tool) {
     });
     return addClusterOptions(tool, verb, true);
   };
-  add("class", "Correct the class of a store", Order::SET_CLASS, Order::SET_CLASS);
+  add("class", "Correct the class of a store", Order::SET_CLASS, Order::SET_CLASS)
+      ->add_flag("--force", asked->force, "Proceed even if history expires early");
   auto drain = add("drain", "Move all data off a store while it stays online", Order::DRAIN,
                    Order::CANCEL_DRAIN);
   drain->add_flag("--cancel", asked->back, "Cancel the drain");
@@ -135,7 +136,7 @@ void addNode(Tool& tool) {
                   "Let it fill the other stores, even if history expires early");
   add("remove", "Permanently remove a store from the cluster", Order::REMOVE, Order::REMOVE)
       ->add_flag("--force", asked->force,
-                 "Remove it even if it holds a last replica, which is then lost");
+                 "Remove it even if a last replica is lost, or history expires early");
   auto maintain = add("maintain", "Let a store be down for a while without being replaced",
                       Order::MAINTAIN, Order::END_MAINTENANCE);
   auto time = maintain->add_option("--for", asked->time, "Duration, like 15m or 2d (1h)")

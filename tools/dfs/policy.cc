@@ -116,7 +116,8 @@ void addPolicy(Tool& tool) {
   apply.oneDirectory();
   apply.flag("-y,--yes", apply.yes,
              "Do not ask; without this or a terminal only the plan is shown");
-  apply.flag("--force", apply.force, "Go on even if no metadata backup can be taken");
+  apply.flag("--force", apply.force,
+             "Go on even if history expires early, or no metadata backup can be taken");
   apply.option("--round", words->round, "SIZE",
                "Take a metadata backup and free the old blocks after at most this much (256G)");
   apply.offerProgress();

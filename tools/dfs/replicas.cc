@@ -81,7 +81,7 @@ void addReplicas(Tool& tool) {
   addClusterOptions(tool, verb, true);
   verb->add_flag("-y,--yes", asked->yes, "Lower the count; without this only the plan is shown");
   verb->add_flag("--force", asked->force,
-                 "Raise it even if there are too few stores or too little space");
+                 "Raise it even if history expires early, or stores or space are lacking");
   verb->footer(
       "Directories whose policy has a replica count of its own are not affected.\n"
       "Example:\n  dfs replicas 3 /mnt/dfs\n  dfs replicas 2 /mnt/dfs --yes");

@@ -178,7 +178,9 @@ Task<void> changePolicy(Job& job, const FileOptions& options, Operand operand, b
     text += !plan.cold                                    ? "  cold data returns to replicas"
             : old.cold && old.cold.code != plan.cold.code ? "  cold data takes its new form"
                                                           : "  data becomes cold";
-    text += " in the background; `dfs policy show` tells the progress\n";
+    text +=
+        " in the background; `dfs policy show` tells the progress\n"
+        "  no history expires for that: it waits where space is short\n";
   }
   if (options.json) text = job.records().next(record);
   co_await job.print(text);

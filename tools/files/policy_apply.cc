@@ -7,6 +7,7 @@
 #include "common/async/background_tasks.h"
 #include "common/async/waiting.h"
 #include "common/cluster/keeper_mark.h"
+#include "common/cluster/space_rule.h"
 #include "common/program/command_failure.h"
 #include "common/program/config.h"
 #include "common/text/name_text.h"
@@ -15,6 +16,7 @@
 #include "tools/files/placement_walk.h"
 #include "tools/files/policies.h"
 #include "tools/files/refusal.h"
+#include "tools/files/spare_room.h"
 
 #include <algorithm>
 #include <array>
@@ -31,9 +33,14 @@ constexpr uint64_t kStartingMs = kSessionLeaseMs + 3'000;
 // Until a policy that was just set has chains, and the leases of a killed run are free (S2).
 constexpr uint64_t kFreedSpaceMs = 15'000;  // until the space of a round has returned (R4)
 constexpr uint64_t kConvertAgainMs = 500;
+constexpr uint64_t kStepBytesMax = uint64_t{8} * kBlockBytes;  // of Policies::convert
 constexpr size_t kSkippedInJsonMax = 1000;
 
-std::string whyNotConverted(Errno err) {
+std::string whyNotConverted(Errno err, bool sparesHistory) {
+  if (err == Errno::NO_SPACE && sparesHistory) {
+    return "no room under its policy beside the space that is kept for history; other files with "
+           "that policy are skipped too. Add a store, or let history expire early with --force";
+  }
   switch (err) {
     case Errno::BUSY:
       return "a mount that holds it does not answer";
@@ -58,7 +65,7 @@ class Conversion final : public PlacementWalk {
         targets_(kj::mv(targets)),
         leader_(job.remote()) {}
 
-  Task<void> run(HeldInode top);
+  Task<void> run(HeldInode top, bool sparesHistory);
 
   uint64_t files = 0, bytes = 0, skippedEntries = 0;
   std::vector<std::string> skippedPaths;  // the first ones
@@ -67,6 +74,7 @@ class Conversion final : public PlacementWalk {
   struct Slot {  // for one file at a time: appending to a shared keeper would serialize the commits
     bool isTaken = false;
     std::optional<OpenFile> keeper;
+    uint64_t bytesLeft = 0;  // of its file, to be converted
   };
 
   kj::Promise<void> found(HeldInode file, FilePlacement placement, Operand name) override;
@@ -94,6 +102,7 @@ class Conversion final : public PlacementWalk {
   const std::set<StoragePolicy> targets_;
   LeaderCalls leader_;
   std::set<StoragePolicy> full_;
+  std::optional<SpareRoom> spareRoom_;  // none: history may expire, or there is none
   std::array<FifoLock, kLargeFilesAtOnce> largeFileTurns_;
   uint64_t largeFiles_ = 0;
   uint64_t beganMs_ = 0, freedByMs_ = 0;
@@ -186,10 +195,17 @@ Task<Outcome<ConversionStep>> Conversion::convertPiece(Slot& slot, InodeId file,
     auto made = co_await newKeeper();
     slot.keeper.emplace(kj::mv(made));
   }
+  auto reserved = std::min(slot.bytesLeft, kStepBytesMax);
+  if (spareRoom_) {
+    bool fits = co_await spareRoom_->reserve(policy, reserved);
+    if (!fits) co_return Errno::NO_SPACE;
+  }
   ++roundSteps_;
   auto step = co_await job_.remote().answered(
       job_.tree().vfs().policies().convert(file, offset, slot.keeper->handle()));
+  if (spareRoom_) spareRoom_->settle(policy, reserved, step.ok() ? step->bytes : reserved);
   if (step.ok() && step->bytes > 0) {
+    slot.bytesLeft -= std::min(slot.bytesLeft, step->bytes);
     roundPolicies_.insert(policy);
     roundBytes_ += step->bytes;
     bytes += step->bytes;
@@ -249,6 +265,7 @@ Task<void> Conversion::convertAndCount(Slot& slot, HeldInode file, FilePlacement
   if (placement.misplacedBytes > kLargeFileBytes)
     turn = co_await largeFileTurns_[largeFiles_++ % kLargeFilesAtOnce].alone();
   job_.progress().name(name.given);
+  slot.bytesLeft = placement.misplacedBytes;
   auto err = co_await convertFile(slot, file->ino, placement.policy);
   if (err == Errno::INTR || hasVanished(err)) co_return;
   if (err == Errno::OK) {
@@ -259,7 +276,7 @@ Task<void> Conversion::convertAndCount(Slot& slot, HeldInode file, FilePlacement
   } else if (err == Errno::NO_SPACE && !full_.insert(placement.policy).second) {
     ++skippedEntries;  // there may be millions
   } else {
-    skipped(name, whyNotConverted(err));
+    skipped(name, whyNotConverted(err, spareRoom_.has_value()));
   }
 }
 
@@ -287,9 +304,10 @@ void Conversion::skipped(const Operand& name, const std::string& reason) {
   job_.failed(kExitPartial, name.given + ": skipped: " + reason);
 }
 
-Task<void> Conversion::run(HeldInode top) {
+Task<void> Conversion::run(HeldInode top, bool sparesHistory) {
   co_await backUp(true);  // better to learn now that it cannot be done
   root_ = co_await job_.remote().must(job_.tree().find("/"), top_.given);
+  if (sparesHistory) spareRoom_.emplace(job_, (*root_)->ino, top_);
   co_await beginRound();
   beganMs_ = nowMs();
   job_.remote().deferInterrupts();
@@ -312,6 +330,22 @@ std::string conversionPlan(const Operand& operand, const PlacementSurvey& survey
          "\n  Older metadata backups lose these files; new ones are taken along the way.\n";
 }
 
+Task<std::string> historyPlan(Job& job, InodeId top, Operand operand,
+                              const PlacementSurvey& survey, bool isForced) {
+  // The survey outlives this. The space of the old blocks is left out, since history may keep them.
+  uint64_t lacking = 0;
+  for (auto policy : survey.unmet) {
+    auto plan = co_await planPolicy(job, top, policy, operand);
+    auto needed = survey.bytes + plan.after.bytes / kBackgroundShare;
+    lacking = std::max(lacking, needed - std::min(needed, plan.after.bytesFree));
+  }
+  auto loss = "up to " + sizeText(static_cast<double>(lacking)) + " of history expires early.\n";
+  if (isForced && lacking != 0) co_return "  Space may run short, and then " + loss;
+  if (isForced) co_return "  History expires early only if other writes take the free space.\n";
+  if (lacking == 0) co_return "  No history expires for it.\n";
+  co_return "  No history expires for it, so it may stop early. With --force, " + loss;
+}
+
 }  // namespace
 
 Task<void> applyPolicies(Job& job, const FileOptions& options, Operand operand) {
@@ -323,8 +357,14 @@ Task<void> applyPolicies(Job& job, const FileOptions& options, Operand operand) 
   co_await survey.through(top);
   bool converts = survey.files > 0 && (options.yes || options.confirm != nullptr);
   if (survey.files > 0 && !converts) job.endsAsPlan();
+  auto space = co_await job.remote().must(job.tree().vfs().statfs(), operand.given);
+  bool hasHistory = space.bytesPast != 0;
   if (!options.json) {
     auto text = conversionPlan(operand, survey);
+    if (hasHistory) {
+      auto history = co_await historyPlan(job, top->ino, operand, survey, options.force);
+      text += history;
+    }
     if (survey.files == 0) text = shown(operand.given) + ": nothing to convert\n";
     co_await job.print(text);
   }
@@ -333,7 +373,7 @@ Task<void> applyPolicies(Job& job, const FileOptions& options, Operand operand) 
   Conversion conversion(job, options, operand, survey.unmet);
   if (converts) {
     job.progress().expect(survey.bytes);
-    co_await conversion.run(top);
+    co_await conversion.run(top, hasHistory && !options.force);
   } else if (survey.unseen > 0) {
     job.failed(kExitPartial, survey.unseenText());
   }

@@ -234,7 +234,7 @@ void spaceOfHistory(Sentences& all, const HealthFacts& f) {
   if (!hasRepaired && std::ranges::none_of(f.view.nodes, isSettingAside)) return;
   all.push_back(notice("REPAIR_TAKES_HISTORY",
                        hasRepaired
-                           ? "repair or a forced drain takes the space that is kept for history"
+                           ? "repair or a forced command takes the space that is kept for history"
                            : "set-aside versions take the space that is kept for history",
                        "deleted files and old versions may expire early",
                        "redundancy comes first; after a repair this notice stays for a day",
@@ -273,10 +273,15 @@ void upkeep(Sentences& all, const HealthFacts& f) {
   auto &lacking = f.moves.lacking, &evening = f.moves.evening;
   Pool pool(f.view, f.pools.settings().replicas);
   if (lacking.work().chains != 0 && pool.width() == pool.replicas()) {
+    std::string advice = wordsOf(lacking.work().why).advice;
+    if (lacksOnlySpareRoom(lacking.work().why)) {
+      advice += "; to let history expire early for a higher replica count: dfs replicas " +
+                std::to_string(pool.replicas()) + " --force";
+    }
     all.push_back({false, "CHAINS_SHORT",
                    std::to_string(lacking.work().chains) + " chains have too few members",
-                   "their blocks have too few replicas", lacking.text(),
-                   wordsOf(lacking.work().why).advice, lacking.sinceMs()});
+                   "their blocks have too few replicas", lacking.text(), advice,
+                   lacking.sinceMs()});
   }
   if (evening.work().chains != 0) {
     all.push_back(
