@@ -13,6 +13,7 @@
 #include "common/program/process.h"
 #include "common/text/name_text.h"
 #include "common/text/sentence.h"
+#include "fuse-client/mount/cache_trimmer.h"
 #include "fuse-client/mount/serve.h"
 #include "fuse-client/options/arguments.h"
 #include "fuse-client/options/mount_helper.h"
@@ -350,6 +351,8 @@ int runMountProgram(int argc, char** argv) {
   if (auto restart = WorkerRestart::find()) return recoverFromCrash(kj::mv(*restart));
   if (auto state = InheritedState::find(); state.get() != nullptr) return takeOver(kj::mv(state));
   if (argc == 2 && strcmp(argv[1], kCheckTakeover) == 0) return answerTakeoverCheck();
+  if (argc == 3 && strcmp(argv[1], kTrimCache) == 0) return runCacheTrimmer(argv[2]);
+  if (argc == 3 && strcmp(argv[1], kTrimCaches) == 0) trimCachesIn(argv[2]);
   if (argc > 1 && strcmp(argv[1], "--keep-embedded") == 0) return keep(argc, argv);
   if (argc > 3 && strcmp(argv[1], kLastWord) == 0) {
     // As the guard of a mount that has died calls it.

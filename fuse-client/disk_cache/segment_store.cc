@@ -2,6 +2,7 @@
 
 #include "common/async/waiting.h"
 #include "common/base/shared_bytes.h"
+#include "fuse-client/vfs/cache_space.h"
 
 #include <algorithm>
 #include <bit>
@@ -13,7 +14,6 @@ namespace {
 
 constexpr uint64_t kSegmentsMin = 256;
 constexpr uint64_t kDirectoryShare = 1024;  // of the size, for the file system's own records
-constexpr uint64_t kReserveShare = 10, kReserveBytesMax = uint64_t{10} << 30;  // of the disk
 constexpr size_t kSegmentsPerLoad = 32;
 constexpr uint32_t kBatchBytesMax = 4 << 20;
 constexpr uint32_t kUseTimeStepSec = 600;
@@ -133,7 +133,7 @@ bool SegmentStore::fits(uint64_t moreBytes) const {
 Task<void> SegmentStore::makeRoom() {
   auto listing = co_await disk_.list();
   followListing(listing.names);
-  auto needed = std::min(listing.space.totalBytes / kReserveShare, kReserveBytesMax);
+  auto needed = bytesToLeaveFree(listing.space.totalBytes);
   if (open_ != nullptr) needed += open_->name.capacity - open_->dataBytes();
   spareBytes_ = static_cast<int64_t>(listing.space.freeBytes) - static_cast<int64_t>(needed);
   if (listing.space.totalBytes == 0) spareBytes_ = INT64_MAX / 2;  // as ramfs, it does not tell

@@ -5,6 +5,8 @@
 #include "common/base/checksum.h"
 #include "common/base/shared_bytes.h"
 #include "common/host/stopwatch.h"
+#include "fuse-client/mount/cache_trimmer.h"
+#include "fuse-client/vfs/cache_space.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -26,9 +28,13 @@ constexpr uint32_t kThreads = 4;
 constexpr uint32_t kHangsMs = 1'000;
 constexpr size_t kDirectBytesMin = 256 << 10;
 constexpr int kFileFlags = O_NOFOLLOW | O_NONBLOCK | O_NOATIME | O_CLOEXEC;
+constexpr char kTagName[] = "CACHEDIR.TAG";
+constexpr std::string_view kTagText =
+    "Signature: 8a477f597d28d172789f06886806bc55\n"
+    "# This directory is the disk cache of a DFS mount. It may be removed at any time.\n";
 
 std::string pathIn(const std::string& parent) {
-  return parent + "/dfs-cache-" + std::to_string(geteuid());
+  return parent + "/" + kCacheDirectoryPrefix + std::to_string(geteuid());
 }
 
 kj::AutoCloseFd openPrivate(const std::string& parent) {
@@ -60,6 +66,15 @@ kj::AutoCloseFd openOrCreate(const std::string& parent) {
   }
   if (directory.get() < 0) fail(pathIn(parent));
   return directory;
+}
+
+void tagAsCache(int directory) {
+  // Backup programs skip such a directory. If the disk is full, a later listing tries again.
+  struct stat status {};
+  if (fstatat(directory, kTagName, &status, 0) == 0 && status.st_size != 0) return;
+  kj::AutoCloseFd tag(
+      openat(directory, kTagName, O_WRONLY | O_CREAT | kFileFlags, S_IRUSR | S_IWUSR));
+  (void)!write(tag, kTagText.data(), kTagText.size());
 }
 
 template <typename Call> bool transfer(int file, uint64_t position, Bytes bytes, Call call) {
@@ -106,8 +121,8 @@ struct CacheDirectory::Threads {
   BackgroundTasks tasks{"a job of the disk cache failed"};
 };
 
-CacheDirectory::CacheDirectory(std::string parent)
-    : parent_(kj::mv(parent)), threads_(std::make_unique<Threads>()) {}
+CacheDirectory::CacheDirectory(std::string parent, Trimmer startTrimmer)
+    : parent_(kj::mv(parent)), startTrimmer_(startTrimmer), threads_(std::make_unique<Threads>()) {}
 
 CacheDirectory::~CacheDirectory() noexcept(false) {
   threads_->isEnding = true;
@@ -135,8 +150,9 @@ template <typename Job> auto CacheDirectory::run(Job job) {
 }
 
 kj::Promise<CacheDisk::Listing> CacheDirectory::list() {
-  return run([](const std::string& parent) {
+  return run([startTrimmer = startTrimmer_](const std::string& parent) {
     auto directory = openOrCreate(parent);
+    tagAsCache(directory);
     struct statvfs space {};
     auto* entries = fstatvfs(directory, &space) == 0 ? fdopendir(directory) : nullptr;
     if (entries == nullptr) fail(pathIn(parent));
@@ -144,9 +160,13 @@ kj::Promise<CacheDisk::Listing> CacheDirectory::list() {
     KJ_DEFER(closedir(entries));
     Listing listing{{}, {space.f_blocks * space.f_frsize, space.f_bavail * space.f_frsize}};
     for (errno = 0; const auto* entry = readdir(entries); errno = 0) {
-      if (entry->d_type != DT_DIR) listing.names.emplace_back(entry->d_name);
+      if (entry->d_type != DT_DIR && strcmp(entry->d_name, kTagName) != 0)
+        listing.names.emplace_back(entry->d_name);
     }
     if (errno != 0) fail(pathIn(parent));
+    // Without a trimmer, the mount still shrinks the cache at each listing.
+    if (startTrimmer != nullptr && std::ranges::any_of(listing.names, disk_cache::isSegmentFile))
+      (void)kj::runCatchingExceptions([&]() { startTrimmer(pathIn(parent)); });
     return listing;
   });
 }

@@ -13,8 +13,10 @@ namespace dfs {
 
 class CacheDirectory final : public CacheDisk {
  public:
-  explicit CacheDirectory(std::string parent);  // absolute
-  ~CacheDirectory() noexcept(false) override;   // abandons threads that hang
+  using Trimmer = void (*)(const std::string& directory);
+  explicit CacheDirectory(std::string parent, Trimmer startTrimmer = nullptr);
+  // parent: absolute. startTrimmer: called on a thread after each listing that finds a segment.
+  ~CacheDirectory() noexcept(false) override;  // abandons threads that hang
   KJ_DISALLOW_COPY(CacheDirectory);
 
   kj::Promise<Listing> list() override;
@@ -31,6 +33,7 @@ class CacheDirectory final : public CacheDisk {
   template <typename Job> auto run(Job job);
 
   const std::string parent_;
+  const Trimmer startTrimmer_;
   std::unique_ptr<Threads> threads_;
 };
 

@@ -13,6 +13,7 @@
 #include "common/net/trust.h"
 #include "common/program/config.h"
 #include "fuse-client/fuse/pause.h"
+#include "fuse-client/mount/cache_trimmer.h"
 #include "fuse-client/mount/deputies.h"
 #include "fuse-client/mount/mount_pages.h"
 
@@ -137,7 +138,7 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
       guard_(options.nameservers, kj::mv(guardPage)),
       cacheDirectory_(options.cacheDirectory.empty()
                           ? kj::Own<CacheDirectory>()
-                          : kj::heap<CacheDirectory>(options.cacheDirectory)),
+                          : kj::heap<CacheDirectory>(options.cacheDirectory, startCacheTrimmer)),
       workers_(std::clamp(std::thread::hardware_concurrency(), 1U, kWorkersMax), "dfs-work"),
       vfs_(newVfs(env, vfsOptions())),
       ops_(*vfs_, env.clock.timer(), callers_),

@@ -137,6 +137,15 @@ ends the wait for the programs, which then get errors. Once that wait is over, o
 An embedded cluster does not receive these signals;
 it stops after its last mount.
 
+# DISK CACHES
+
+A mount with a disk cache starts a small process, *dfs-cache-trim*, which shrinks the cache when other programs fill its disk. That
+process outlives the mount, and ends when the cache is empty or removed. After a reboot, *dfs-cache-trimmer.service* does the same for
+root's caches.
+
+Without systemd, run *dfs-mount --trim-caches* _DIR_ at boot as the cache's owner, where _DIR_ is that of *cache=*. It runs until it is
+killed.
+
 # EXIT STATUS
 
 *0* mounted, *2* usage, *32* not mounted.
@@ -145,6 +154,9 @@ it stops after its last mount.
 
 /etc/dfs/client.toml
 	Configuration.
+
+/var/lib/dfs-caches
+	Links to root's disk caches, for *dfs-cache-trimmer.service*.
 
 /var/lib/dfs-client
 	The cached list of name servers, for mounting while the configured ones are down; see *dfs*(1).

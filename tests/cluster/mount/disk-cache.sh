@@ -125,6 +125,29 @@ timeout 60 diff -r "$ROOT/large" "$A/large" || frozen=1
 fsfreeze -u "$DISK"
 [ $frozen = 0 ] || fail "reads fail or wait while the cache's disk is frozen"
 
+say "it gives way while no mount uses it"
+mount_anew "$A"
+ends_with 0 "of 201 files" "$DFS" warm "$A/set"
+"$DFS" umount "$A" > /dev/null
+grep -q '^Signature: 8a477f597d28d172789f06886806bc55' "$DISK"/cache/*/CACHEDIR.TAG || fail "backups would include it"
+read -r size free < <(df -k --output=size,avail "$DISK" | tail -1)
+has_free_share() { [ "$(df -k --output=avail "$DISK" | tail -1)" -ge $((size / 4)) ]; }
+fallocate -l $((free - size / 5))K "$DISK/filler"
+until_true 5 has_free_share || fail "it keeps its space: $(df "$DISK")"
+compgen -G "$DISK/cache/*/*.seg" > /dev/null || fail "it has given up more than was needed"
+rm "$DISK/filler"
+
+say "the service takes over from a trimmer that was killed"
+kill_matching KILL "trim-cache $DISK/cache"
+mkdir "$ROOT/known"
+ln -s "$DISK"/cache/dfs-cache-0 "$ROOT/known/dfs-cache-1"
+"$DFS_MOUNT" --trim-caches "$ROOT/known" &
+service=$!
+fallocate -l $(($(df -k --output=avail "$DISK" | tail -1) - size / 5))K "$DISK/filler"
+until_true 5 has_free_share || fail "it keeps its space: $(df "$DISK")"
+kill $service
+rm "$DISK/filler"
+
 say "its disk is full"
 mount_anew "$A"
 head -c 1G /dev/zero > "$DISK/filler" 2> /dev/null || true

@@ -203,11 +203,12 @@ TEST(DiskCacheHistories, M15ItGivesRoomBackToItsDiskAndReturns) {
   h.cacheDisk.diskBytes = 100 * kMiB;
   auto files = h.makeFiles(12, kMiB);
   h.fetchedFor(files);
-  h.cacheDisk.otherBytes = 85 * kMiB;
+  // A store on this disk would need 22.5 MiB, and the cache leaves it 5 MiB more.
+  h.cacheDisk.otherBytes = 67 * kMiB + kMiB / 2;
   h.pass(21'000);
   EXPECT_LE(h.cacheDisk.usedBytes(), 5 * kMiB);
   EXPECT_GE(h.cacheDisk.usedBytes(), 2 * kMiB);
-  h.cacheDisk.otherBytes = 95 * kMiB;
+  h.cacheDisk.otherBytes = 78 * kMiB;
   h.pass(21'000);
   h.fetchedFor(files);
   EXPECT_EQ(h.cacheDisk.usedBytes(), 0U);
