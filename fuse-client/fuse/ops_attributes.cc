@@ -173,7 +173,7 @@ Task<void> FuseOps::setattr(Request& r, InodeId ino, SetAttr set, kj::Maybe<File
 
 Task<void> FuseOps::statfs(Request& r, InodeId ino) {
   if (serving_.callers.isUmount(r.context().pid)) {
-    // The kernel never announces an unmount. This request does: umount(8) asks for the type of an absolute path, and would call no
+    // The kernel announces an unmount only to `fuseblk`. This request does: umount(8) asks for the type of an absolute path, and would call no
     // helper for "fuse". After an error it reads the mount table instead, and finds ours if that is installed.
     co_await syncForUmount();
     r.error(Errno::NOT_SUP);

@@ -352,8 +352,9 @@ Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount
 	and the host, zone and network addresses of the machine's first store. Data is rebalanced to it. It needs root, is rolled back if a step
 	fails, and is safe to repeat. *--new-store* replaces the store that was in _DIR_, whose disk is lost.
 
-*dfs node class* _STORE_ *ssd*|*hdd*
+*dfs node class* _STORE_ *ssd*|*hdd* [*--force*]
 	Correct its class, which was recorded at its first start. Where classes are in use, its data is exchanged for that of the new class.
+	Refused (exit code 8) without *--force* if a class would then be so full that history expires early.
 
 *dfs node ls* [_STORE_] [*--json*]
 	Show each store's class, usage and activity: the data left to move, the estimated time, and the reason if nothing is moving.
@@ -366,7 +367,8 @@ Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount
 *dfs node remove* _STORE_ [*--force*]
 	Permanently remove it from the cluster; its disk is refused from then on. Replicas that it still held are rebuilt. Refused (exit
 	code 8) while it holds a last replica, replicas that are yet to be compared after a power failure, or set-aside versions; *--force*
-	discards them. It is also refused if files would then depend on stores in maintenance.
+	discards them. A running store also needs *--force* if history would expire early for the rebuild; the plan says how much.
+	It is also refused if files would then depend on stores in maintenance.
 
 *dfs node accept*
 	Agree that data survives the loss of fewer machines or zones than before some left. This ends PROTECTION_DEGRADED. It takes no _STORE_.
@@ -391,7 +393,8 @@ disks. That needs stores of each class on enough hosts and zones for all replica
 
 *dfs classes on* [*-y*|*--yes*] [*--force*]
 	Turn classes on, for good, in a cluster from before version 0.10.0; newer ones start with them. It shows how much data will move, and
-	asks. Without a terminal it proceeds only with *--yes*. Refused (exit code 8) without *--force* while the class of a store is not known.
+	asks. Without a terminal it proceeds only with *--yes*. Refused (exit code 8) without *--force* while the class of a store is not known,
+	or if a class would be so full that history expires early.
 
 # DFS GROUP
 
@@ -456,7 +459,9 @@ The count is part of the metadata: *dfs load* restores the count of the backup.
 	Lower the count. Without this only the plan is shown. Not needed to raise it.
 
 *--force*
-	Raise the count even if the stores in service are too few or too small. Without this, that is refused (exit code 8).
+	Raise the count even if history expires early for it, or the stores in service are too few or too small. Without this, that is
+	refused (exit code 8), and the copying waits rather than leave less than an eighth of the space free. To let such a copy go on, repeat
+	the command with this option. The command says how much history it costs.
 
 # DFS SCRUB
 
@@ -962,6 +967,9 @@ A storage policy sets the replica count and the class of disks for a directory t
 	asks; without a terminal or *--yes* it stops there. A second run skips what is in place. Exit code 3: the files named on stderr were
 	skipped. Snapshots and old versions keep the old blocks, and copies stop sharing blocks.
 
+	If the cluster has history, it skips the files for which less than an eighth of the space would stay free. With *--force* it converts
+	them, and history may expire early; the plan says how much.
+
 	Older metadata backups lose the converted files. So it takes a backup first, and keeps the old blocks of each round until it has taken
 	another, also when it is interrupted. A round is _SIZE_ (256G), and at most a quarter of the free space. If no backup can be taken, as
 	with a client's key, it refuses (exit code 8) or stops; *--force* goes on regardless.
@@ -1094,7 +1102,8 @@ reading anything, if they exceed *cache_size*; and with 3 if a file cannot be re
 
 # DFS SYNC PATH
 
-Flushes all writes of the mount that contains _PATH_ to stable storage. *sync*(1) does not reach a FUSE file system.
+Flushes all writes of the mount that contains _PATH_ to stable storage. It also works on mounts that *sync*(1) does not reach; see
+SYNCING in *mount.dfs*(8).
 
 # DFS REMOUNT MOUNTPOINT
 

@@ -71,6 +71,7 @@ lets a machine's first mount succeed while one is down.
 	Keep the contents of files that were read in this directory of a local disk, up to that size (10G), also across mounts and reboots.
 	_DIR_ is absolute, and is created if needed; "none" disables the cache. Each use is checked against the stores' checksums, so reads are
 	as current as without it, and still need the cluster. Mounts may share a directory and its size. *dfs warm* fills the cache.
+	It shrinks to leave a fifth of its disk free, also while no mount uses it; see DISK CACHES in *dfs-mount*(8).
 	Its index and its queue of writes take up to three eighths of *mem* in addition.
 
 *notify*, *notify=*_DIR_
@@ -139,17 +140,30 @@ all three.
 
 An ordinary user can mount through fstab's *user* option only on a mount point that they own: *fusermount3*(1) refuses others.
 
+# SYNCING
+
+From Linux 6.18 on, *sync*(2) and *syncfs*(2) flush root's mounts. Most kernels pass these calls only to a FUSE file system on a block
+device. There a writable mount has the type *fuseblk.dfs* instead of *fuse.dfs*, and takes an empty loop device until it ends. That needs
+metadata format 18 and access to loop devices. Name both types in scripts, and in PRUNEFS of *updatedb.conf*(5).
+
+While the servers are down, *syncfs*(2) waits for them if there is something to flush. *sync*(2) gives up after 30 seconds without
+progress. A mount whose process is stopped blocks *sync*(2) until it continues or is killed.
+
+A mount that these calls do not reach commits each closed file within a second. *dfs sync* flushes any mount.
+
 # UNMOUNTING
 
-*umount*(8) calls *umount.fuse.dfs*, which is *dfs umount*. It returns when all writes are flushed, or at once if the file system is
+*umount*(8) calls *umount.fuse.dfs* or *umount.fuseblk.dfs*, which are *dfs umount*.
+It returns when all writes are flushed, or at once if the file system is
 still mounted elsewhere (a bind mount, a container).
 
 It fails if some writes could not be flushed. *umount -l* also waits if the mount is not in use, but for at most three seconds.
 Given an absolute path, *umount* waits even if the helper is not installed. systemd waits when it stops a mount unit.
 A mount with nothing to flush is unmounted even while its servers are unreachable.
 
-Linux does not notify a FUSE file system before an unmount. So *fusermount3 -u*, *umount -f* and a direct *umount*(2) return at
-once, while the mount's process flushes the remaining writes. Run *dfs sync* before them if the machine may lose power right
+On a mount of the type *fuseblk.dfs*, a direct *umount*(2) flushes as *sync*(2) does. On other mounts that call and *fusermount3 -u*
+return at once, as *umount -f* always does,
+while the mount's process flushes the remaining writes. Run *dfs sync* before them if the machine may lose power right
 afterwards.
 
 # EXPORTING BY NFS
