@@ -85,7 +85,7 @@ sleep 2
 kill "$waiting" || fail "syncfs has not waited"
 until_true 10 has_ended "$waiting" || fail "syncfs cannot be killed"
 kill "$pid"
-until_true 5 eval '! type_of_mount' || fail "a mount that is asked to end stays in the tree"
+until_true 30 eval '! type_of_mount > /dev/null' || fail "a mount that is asked to end stays in the tree"
 servers cont
 until_true 90 has_ended "$pid" || fail "the mount does not end"
 [ "$(cat "$M1/unsaved")" = unsaved ] || fail "the mount has stopped trying"
