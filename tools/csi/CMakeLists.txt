@@ -24,6 +24,7 @@ target_link_libraries(dfs_csi_messages PUBLIC ${GRPC_LINK_LIBRARIES})
 
 dfs_compiler_options(GNU -Wno-cpp) # Abseil, which gRPC uses, includes <ciso646>
 dfs_library(dfs_csi . dfs_restore dfs_csi_messages)
+target_compile_options(dfs_csi PUBLIC -Wno-cpp) # Debian's Abseil includes <ciso646>, which warns
 add_executable(dfs-csi main.cc)
 target_link_libraries(dfs-csi PRIVATE dfs_version dfs_csi)
 target_link_options(dfs-csi PRIVATE LINKER:--as-needed)
