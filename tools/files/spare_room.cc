@@ -6,7 +6,7 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kReportedMs = 4 * kBeatMs;  // until the leader knows what a store has written
+constexpr uint64_t kSpaceReportedMs = 4 * kBeatMs;  // until the leader knows what a store has written
 constexpr uint64_t kMeasuredForMs = 30'000;    // others write too
 
 }  // namespace
@@ -24,7 +24,7 @@ Task<bool> SpareRoom::reserve(StoragePolicy policy, uint64_t bytes) {
   if (!isCurrent || (!fits() && known.atMs <= askedMs)) {
     auto reported = writtenBytes_;
     if (reported != 0)
-      co_await job_.remote().env().clock.timer().afterDelay(kReportedMs * kj::MILLISECONDS);
+      co_await job_.remote().env().clock.timer().afterDelay(kSpaceReportedMs * kj::MILLISECONDS);
     auto plan = co_await planPolicy(job_, root_, policy, top_);
     uint64_t replicas = std::max<uint8_t>(plan.after.replicas, 1);
     known = {replicas, reported + bytesBesideHistory(plan.after) * replicas, nowMs()};
