@@ -25,8 +25,21 @@ Task<void> ProtectionKeeper::update() {
   co_await c_.budget.spend(c_.view.chains.size());
   auto version = c_.view.version;
   auto rules = c_.state.coldRules();
-  co_await write(raisedProtection(agreed_, inUse(), c_.view));
-  seenVersion_ = version;
+  // A store that is not running may return under another host name, so it raises nothing.
+  View running;
+  for (const auto& [id, node] : c_.view.nodes) {
+    if (c_.registry.usable(node)) running.nodes.emplace(id, node);
+  }
+  auto used = inUse();
+  auto next = raisedProtection(agreed_, used, c_.view);
+  for (auto [redundancy, limit] : raisedProtection(agreed_, used, running)) {
+    if (!agreed_.contains(redundancy)) continue;  // A new entry has what its user was shown.
+    auto& failures = next.at(redundancy);
+    failures = {std::min(failures.hosts, limit.hosts), std::min(failures.zones, limit.zones)};
+  }
+  bool hasSeenAll = running.nodes.size() == c_.view.nodes.size();
+  co_await write(kj::mv(next));
+  seenVersion_ = hasSeenAll ? version : 0;
   seenRules_ = kj::mv(rules);
 }
 

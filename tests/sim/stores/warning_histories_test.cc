@@ -76,6 +76,18 @@ TEST(AgreedProtection, NamingZonesForTheFirstTimeLowersNothingButRenamingThemDoe
   EXPECT_TRUE(warnsOf(c, "PROTECTION_DEGRADED"));
 }
 
+TEST(AgreedProtection, AMachineThatReturnsUnderAnotherNameLowersNothing) {
+  History c({.stores = 3, .replicas = 2, .storesPerHost = 3});
+  for (uint32_t i = 0; i < 3; ++i) c.killStore(i);
+  c.restartNames();
+  c.configureStore = [](StorageOptions& options) { options.host = "renamed"; };
+  for (uint32_t i = 0; i < 3; ++i) {
+    c.startStore(i);
+    c.pass(3'000);
+  }
+  EXPECT_FALSE(warnsOf(c, "PROTECTION_DEGRADED"));
+}
+
 RunResult runLayoutChanges(uint64_t seed, uint32_t /*nameservers*/) {
   // The model counts the machines and zones of the stores that stay, and remembers the most.
   SimRandom random(seed * 7919 + 17);
