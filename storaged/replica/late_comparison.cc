@@ -96,7 +96,10 @@ Task<Errno> LateComparison::comparePage(BlockPage ours, Pass pass) {
     if (pass.mayHandOver && !served.contains(block))
       err = co_await handOver(block, pass.head, epoch);
     hasHandedOver = hasHandedOver || err == Errno::OK;
-    // A restored block is set aside too: the disk that takes it has dropped it once already.
+    // A restored block is set aside too, since the disk that takes it has dropped it once already.
+    // But it must not be moved there, or the resync would find no room to bring it back.
+    auto length = parts_.store.find(block).orDefault(StoredBlock()).length;
+    if (err == Errno::OK && !parts_.store.keepsFloorWith(length)) continue;
     if (err != Errno::AGAIN) err = co_await setAsideOne(block);
     if (err != Errno::OK) co_return err;
   }

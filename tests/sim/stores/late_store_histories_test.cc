@@ -396,25 +396,43 @@ TEST(LateStores, ALatecomerWithoutRoomKeepsItsReplicas) {
   EXPECT_EQ(c.setAside(), Texts{"new!"});
 }
 
-TEST(LateStores, ALatecomerWithLittleRoomMovesItsReplicasAside) {
-  constexpr size_t kFiles = 60, kBytes = 1 << 20;
-  LateStoreHistory c;
-  c.losePowerAfter([&]() {
-    for (size_t i = 0; i < kFiles; ++i)
-      c.saveAs(std::to_string(i).c_str(), std::string(kBytes, 'x'));
-  });
+constexpr size_t kLateFiles = 60, kLateFileBytes = 1 << 20;
+
+void returnWithRoomForHalf(LateStoreHistory& c) {
   c.startAllBut(c.sound);
   c.pass(20'000);
   ASSERT_EQ(c.get<Errno>(c.commands.resume()), Errno::OK);
   auto& disk = c.machineOf(c.storeName(c.sound)).disk;
   c.world.network.cut(c.storeName(c.sound), c.storeName(c.faulty));
-  disk.setCapacity(disk.usedBytes() + kFiles * kBytes);  // the start sizes the reserve by it
+  // The start sizes the reserve by this capacity.
+  disk.setCapacity(disk.usedBytes() + kLateFiles * kLateFileBytes);
   c.startStore(c.sound);
   c.pass(2'000);
-  disk.setCapacity(disk.usedBytes() + kFiles * kBytes / 2);
+  disk.setCapacity(disk.usedBytes() + kLateFiles * kLateFileBytes / 2);
   c.world.network.healAll();
   c.returnOfSound();
-  EXPECT_EQ(c.setAside().size(), kFiles);
+}
+
+TEST(LateStores, ALatecomerWithLittleRoomMovesItsReplicasAside) {
+  LateStoreHistory c;
+  for (size_t i = 0; i < kLateFiles; ++i) c.saveAs(std::to_string(i).c_str(), "old");
+  c.losePowerAfter([&]() {
+    for (size_t i = 0; i < kLateFiles; ++i)
+      c.overwrite(std::to_string(i).c_str(), std::string(kLateFileBytes, 'x'));
+  });
+  returnWithRoomForHalf(c);
+  EXPECT_EQ(c.setAside().size(), kLateFiles);
+}
+
+TEST(LateStores, ALatecomerWithLittleRoomRestoresItsBlocksAndRejoins) {
+  LateStoreHistory c;
+  c.losePowerAfter([&]() {
+    for (size_t i = 0; i < kLateFiles; ++i)
+      c.saveAs(std::to_string(i).c_str(), std::string(kLateFileBytes, 'x'));
+  });
+  returnWithRoomForHalf(c);
+  for (size_t i = 0; i < kLateFiles; ++i)
+    EXPECT_EQ(c.contents(std::to_string(i).c_str()), std::string(100, 'x')) << i;
 }
 
 TEST(LateStores, AMemberThatLostPowerSecondsBeforeTheOthersIsComparedToo) {
