@@ -372,6 +372,7 @@ Manages the stores. _STORE_ is a name, a number or a uuid; a path inside a mount
 
 *dfs node accept*
 	Agree that data survives the loss of fewer machines or zones than before some left. This ends PROTECTION_DEGRADED. It takes no _STORE_.
+	It shows the plan and asks; without a terminal it needs *--yes* (exit code 8).
 
 *dfs node resume*
 	After a power failure, let the stores that are up serve alone, instead of waiting for a second one to compare with. It takes no _STORE_.

@@ -54,7 +54,7 @@ constexpr CommandRow kCommands[] = {
     {"node remove", PathScope::CLUSTER, Consent::PLAN},
     {"node maintain", PathScope::CLUSTER},
     {"node resume", PathScope::CLUSTER},
-    {"node accept", PathScope::CLUSTER, Consent::PLAN},
+    {"node accept", PathScope::CLUSTER, Consent::ASK_OR_REFUSE},
     {"classes", PathScope::REPORT},
     {"classes on", PathScope::CLUSTER, Consent::ASK_OR_PLAN},
     {"group ls", PathScope::REPORT},

@@ -68,15 +68,23 @@ int resumeChains(const Where& where) {
   return reportOrder(answer, false);
 }
 
-int acceptProtection(const Where& where, bool planOnly) {
+int acceptProtection(const Where& where, bool yes) {
   ClusterClient cluster(where);
-  auto request = cluster.admin().orderRequest();
-  request.setOrder(Order::ACCEPT_PROTECTION);
-  request.setPlanOnly(planOnly);
-  auto answer = cluster.ask(request.send());
-  if (answer.getErr() == Errno::NO_ENT)  // it looks for a store with the number 0
-    failCommand(kExitFailed, "this name server is too old for that, and records no protection");
-  return reportOrder(answer, planOnly);
+  auto order = [&cluster](bool planOnly) {
+    auto request = cluster.admin().orderRequest();
+    request.setOrder(Order::ACCEPT_PROTECTION);
+    request.setPlanOnly(planOnly);
+    auto answer = cluster.ask(request.send());
+    if (answer.getErr() == Errno::NO_ENT)  // It has looked for a store with the number 0.
+      failCommand(kExitFailed, "this name server is too old for that, and records no protection");
+    return answer;
+  };
+  if (!yes) {
+    reportOrder(order(true), true, false);
+    if (!isOnTerminal()) failCommand(kExitUnsafe, kPlanOnly);
+    confirm("Agree to this protection?");
+  }
+  return reportOrder(order(false), false);
 }
 
 }  // namespace
@@ -155,8 +163,8 @@ void addNode(Tool& tool) {
   auto* accept = node->add_subcommand(
       "accept", "Agree that data survives fewer failures, after a machine or zone has left");
   addClusterOptions(tool, accept, true)
-      ->add_flag("-y,--yes", asked->yes, "Proceed; without this only the plan is shown");
-  tool.setAction(accept, [&tool, asked]() { return acceptProtection(tool.where, !asked->yes); });
+      ->add_flag("-y,--yes", asked->yes, "Proceed without asking");
+  tool.setAction(accept, [&tool, asked]() { return acceptProtection(tool.where, asked->yes); });
 }
 
 }  // namespace dfs

@@ -40,7 +40,7 @@ declare -A selecting=(
   ['serve http']='home --listen 127.0.0.1:0' ['serve s3']='home --listen 127.0.0.1:0'
 )
 declare -A planning=(
-  [replicas]='1 .' [fsck]='--repair .' ['node drain']='store2 .' ['node remove']='store2 . --force' ['node accept']=.
+  [replicas]='1 .' [fsck]='--repair .' ['node drain']='store2 .' ['node remove']='store2 . --force'
   ['machine revoke']='laptop .' ['machine remove']='laptop .' ['group remove']='name3 .' ['trash purge']=.
   [locks]='--break home/alice/f' ['policy apply']=. [load]="$ROOT/dump --data $ROOT/loaded --phrase-file $ROOT/phrase"
   # These need a state that their own tests set up.
@@ -68,6 +68,7 @@ while read -r command; do
   fi
 done < <(commands_with '  (asks, or )?plan')
 exec {lock}<&-
+ends_with 8 'nothing was changed' "$DFS" node accept . < /dev/null
 
 say "the whole cluster"
 while read -r command; do
