@@ -93,8 +93,15 @@ EmbeddedCluster join(const EmbeddedOptions& options) {
 }
 
 kj::AutoCloseFd superviseIfWanted(Arguments& a) {
-  if (a.crashesPerMinute == 0) return {};
-  auto socket = forkWorker({a.crashesPerMinute, a.mount.nameservers, a.mount.log, !a.foreground});
+  auto crashes = a.crashesPerMinute.value_or(kCrashesPerMinute);
+  if (crashes == 0) return {};
+  if (!allowSharedMemory(a.mount.memoryBytes)) {
+    KJ_REQUIRE(!a.crashesPerMinute,
+               "`-o recover` needs a `ulimit -f` of at least 1 GiB and `mem=`");
+    return {};
+  }
+  if (!a.crashesPerMinute) a.mount.words.push_back(recoveryWord(crashes));
+  auto socket = forkWorker({crashes, a.mount.nameservers, a.mount.log, !a.foreground});
   a.mount.supervisor = socket;
   return socket;
 }
@@ -230,7 +237,7 @@ kj::Maybe<int> readSettings(Arguments& a, Shape& shape, bool& onlyChecks, int ar
   settings.list(
       a.options, "option", "OPTION[,...]",
       "ro, noatime, strictatime, nodev, nosuid, noexec, allow_other (default for root), soft, "
-      "recover, timeo=SECONDS, subdir=PATH, nameserver=ADDR, http=ADDR, data=DIR, log_file=FILE "
+      "norecover, timeo=SECONDS, subdir=PATH, nameserver=ADDR, http=ADDR, data=DIR, log_file=FILE "
       "...; fstab options for mount(8) and systemd are accepted. See mount.dfs(8)");
   settings.shortName("option", 'o');
   settings.flag(a.foreground, "foreground", "Stay in the foreground and log to stderr");
@@ -323,6 +330,7 @@ int takeOver(kj::Own<InheritedState> state, const CrashLosses& losses = {}) {
     cluster.user = copyOfDescriptor(options.embeddedLock);
     options.embeddedLock = cluster.user;
     options.supervisor = state->get().getSupervisorFd();
+    options.inheritedJournal = state->get().getJournalFd();
     // The previous program could not open a missing log again either.
     auto logOptions = options.log;
     if (kj::runCatchingExceptions([&]() { Log tried(logOptions); }) != nullptr)

@@ -281,7 +281,7 @@ struct Create {
   target @6 :Data;           # of a symlink, 1..4095 bytes
   umask @7 :UInt32;          # taken off `mode`, unless the parent has a default ACL
   unnamed @8 :Bool;          # O_TMPFILE: an orphan from the start; `name` is empty
-  replayed @9 :Bool;         # `ino` was allotted to an earlier session of the sender (D5); no lease comes with it
+  replayed @9 :Bool;         # `ino` was given to an earlier session of the sender (D5), or by a lost command (Y9); no lease comes with it
   held @10 :Bool;            # stamped: the sender is noted as the lease holder of the new inode (S9)
 }
 
@@ -433,7 +433,7 @@ struct BeginTerm { term @0 :UInt64; name @1 :UInt64; graceSec @2 :UInt32; }
 # of releases that dropped them at once.
 
 struct Outcome {
-  # The answer to a command: stored until acknowledged (S6: never attributes, never a lease).
+  # The answer to a command: stored until acknowledged (X1: never attributes, never a lease).
   err @0 :T.Errno;
   ino @1 :UInt64;            # create: the new inode; unlink, rename over: the victim
   firstInode @2 :UInt64;     # allot

@@ -22,6 +22,7 @@ struct MountState {
   deputyListenerFd @9 :Int32 = -1;
   deputies @10 :List(Deputy);
   supervisorFd @11 :Int32 = -1; # with `-o recover`
+  journalFd @12 :Int32 = -1;    # after a crash: the memory that holds the data of ClientState.Crash.changes
 
   struct Deputy { pid @0 :Int32; account @1 :Text; }
 
@@ -113,7 +114,11 @@ struct ClientState {
   struct Crash {
     commands @0 :List(QueuedCommand);
     lockedFiles @1 :List(UInt64);  # while those were queued
+    files @2 :List(InterruptedFile);
+    changes @3 :List(JournalEntry);  # oldest first
+    answered @4 :List(AnsweredCommand);  # oldest first
   }
+  struct AnsweredCommand { at @0 :T.Moment; command @1 :C.Command; }  # Y9
   struct QueuedCommand {
     command @0 :C.Command;
     subject @1 :UInt64;
@@ -123,13 +128,42 @@ struct ClientState {
     modeBefore @5 :UInt32;
     versions @6 :List(C.VersionChange);
   }
+
+  # Only the program that wrote the next four reads them, so they are no format.
   struct UnsavedFile {
-    # Only in the RecoveryTable.
-    hasWrites @0 :Bool;  # for its open handles to lose
-    failsSync @1 :Bool;
+    hasWrites @0 :Bool;      # the fields from `unlinked` on are set only with this
+    hasError @1 :Bool;       # that no fsync has reported (Y11)
     directory @2 :UInt64;
     name @3 :Data;
-    failsReads @4 :Bool;
+    handlesHaveError @4 :Bool;
+    unlinked @5 :Bool;
+    mayHaveAcl @6 :Bool;
+    mode @7 :UInt32;
+    uid @8 :UInt32;
+    gid @9 :UInt32;
+    size @10 :UInt64;        # this and the following fields are those of Contents::Baseline
+    mtime @11 :T.Time;
+    ctime @12 :T.Time;
+    sentSize @13 :UInt64;
+    sentMtime @14 :T.Time;
+    mtimeDirty @15 :Bool;
+  }
+  struct ReplayOrigin {
+    # A replay was in progress (S8).
+    sessions @0 :List(UInt64);
+    locked @1 :List(UInt64);
+    leaseWasLost @2 :Bool;
+  }
+  struct InterruptedFile { ino @0 :UInt64; file @1 :UnsavedFile; origin @2 :ReplayOrigin; }
+  struct JournalEntry {
+    ino @0 :UInt64;
+    kind @1 :UInt8;          # a FileChange::Kind
+    offset @2 :UInt64;
+    bytes @3 :UInt32;
+    mtime @4 :T.Time;
+    extent @5 :UInt64;       # this and the following fields are those of JournalMemory::Place
+    extentBytes @6 :UInt32;
+    within @7 :UInt32;
   }
 
   struct SessionState {
@@ -198,8 +232,8 @@ struct ClientState {
     handleErrors @7 :List(HandleError);
     failedDirectHandle @8 :UInt64;  # V10; 0: none
     failedDirectThread @9 :Int32;
-    errorIsOfCrash @10 :Bool;
-    errorFailsReads @11 :Bool;  # U10
+    unused10 @10 :Bool;
+    unused11 @11 :Bool;
     errorHasFailedMountSync @12 :Bool;
   }
   struct HandleError { handle @0 :UInt64; error @1 :T.Errno; }

@@ -322,9 +322,12 @@ interface Session {
 
   # After a crash or the end of a session. Older name servers know neither call.
 
-  takeOver @43 (sessions :List(UInt64), commands :List(Ordered)) -> (err :T.Errno, outcomes :List(T.Errno), index :UInt64);
+  takeOver @43 (sessions :List(UInt64), commands :List(Ordered), files :List(UInt64))
+      -> (err :T.Errno, outcomes :List(T.Errno), index :UInt64, reserved :List(UInt64));
   # From sessions of this machine whose process has died (U8). commands: the unanswered ones of one of them, applied in its name as by
   # applyInOrder(). claim() must follow, and may name their locks. The call may be repeated. STALE: one of them has ended.
+  # files: at most kReservedFilesMax, whose writes the caller will replay. reserved: those of them that one of these sessions held.
+  # No other session gets them before the caller has called acquire().
   appliedRequests @44 (session :UInt64) -> (err :T.Errno, sequences :List(UInt64));
   # Those requests of an ended session that took effect, and whose answers it had not acknowledged (D5). NO_ENT: that is not known.
 
@@ -387,6 +390,12 @@ interface Session {
   # The change feed (I), as in fuse-client/vfs/changes.h. The query stays the session's subscription until the next one.
   watched @59 (root :UInt64) -> (err :T.Errno, inodes :List(UInt64), trees :List(UInt64), all :Bool);
   # What other sessions subscribe to, for a writer whose tree begins at `root` (I5). inodes: files, and directories whose entries count.
+
+  applyAgain @60 (commands :List(C.Command)) -> (err :T.Errno, applied :UInt32);
+  # Repeats commands that an earlier leader answered before they were on its disk (Y9). It comes before claim(), with at most kOrderedMax
+  # commands in the order of their answers. Each has its original request id, its time, and in a create the inode's number.
+  # They are all of the caller, or all of one session that it may take over (U8).
+  # applied: this many from the start are now on disk. The next one has failed, and the others were not tried.
 }
 
 struct ChangeCursor {

@@ -56,6 +56,7 @@ inline constexpr uint32_t kHoldersPerCommandMax = 4096;
 
 // Sessions.
 inline constexpr uint32_t kAnswerWindow = 1024;  // stored answers a session; requests in flight
+inline constexpr uint32_t kReservedFilesMax = 1U << 18;  // in one call of Session.takeOver
 inline constexpr uint32_t kOrderedMax =
     512;  // commands of a client that were answered and are not sent yet
 static_assert(kOrderedMax <= kAnswerWindow / 2);

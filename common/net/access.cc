@@ -56,7 +56,7 @@ class MethodTable {
     add<schema::Session>(members, {"loadLimits", "setLoadLimit"});
     add<schema::Session>(members, {"nearestPolicy", "policies", "planPolicy", "setPolicy"});
     add<schema::Session>(members, {"checkFile", "suspectsLoss", "metadataFormat"});
-    add<schema::Session>(members, {"changes", "watched"});
+    add<schema::Session>(members, {"changes", "watched", "applyAgain"});
     add<schema::Session>(clients, {"delegateLocks", "returnLocks", "publishMany"});
     add<schema::Admin>(clients,
                        {"status", "view", "stripes", "resolve", "rows", "paths", "locks", "load"});

@@ -32,7 +32,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "Session", "usage quotas setQuota reserve snapshots changeSnapshots"},
     {Access::RESTRICTED, "Session", "diff offsite changeOffsite settings takeOver listTrees"},
     {Access::RESTRICTED, "Session", "applyInOrder appliedRequests historyUsage setDefaultQuota"},
-    {Access::RESTRICTED, "Session", "loadLimits setLoadLimit"},
+    {Access::RESTRICTED, "Session", "loadLimits setLoadLimit applyAgain"},
     {Access::RESTRICTED, "Session", "nearestPolicy policies planPolicy setPolicy"},
     {Access::RESTRICTED, "Session", "checkFile suspectsLoss metadataFormat changes watched"},
     {Access::RESTRICTED, "Session",

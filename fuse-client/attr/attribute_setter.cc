@@ -89,10 +89,13 @@ Task<Outcome<Attr>> AttributeSetter::change(InodeId ino, SetAttr set, bool openF
   if (times && found != nullptr && found->held()) {
     // A publish under way tells the time of an earlier write, and would come behind these. A later one leaves them.
     auto file = kj::addRef(*found);
-    auto got = co_await leases_.exclusive(kj::addRef(*file));
-    hasLease = got.ok();
-    leased = kj::heap(leases_.guard(*file, hasLease ? kj::mv(*got) : kj::Own<LeaseUse>()));
-    co_await leased->lockCommits();  // the command itself needs no lease
+    do {  // The replay after an interruption would restore the time of a write, too.
+      leased = nullptr;
+      auto got = co_await leases_.exclusive(kj::addRef(*file));
+      hasLease = got.ok();
+      leased = kj::heap(leases_.guard(*file, hasLease ? kj::mv(*got) : kj::Own<LeaseUse>()));
+      co_await leased->lockCommits();  // the command itself needs no lease
+    } while (hasLease && !leased->valid());
   }
   auto asked = files_.ticket();
   auto applied =
@@ -108,6 +111,7 @@ Task<Outcome<Attr>> AttributeSetter::change(InodeId ino, SetAttr set, bool openF
         if (hasLease || (times && !file->contents().mtimeDirty())) {
           file->loadTimes(response->getAttr());
         }
+        files_.record(*file);
       }
     }
   }

@@ -19,13 +19,14 @@ Task<Outcome<Attr>> Truncator::resize(kj::Own<File> file, SetAttr set, bool open
     // After any other refusal the command goes without a lease, and the name server picks the error.
     if (use.err() == Errno::STALE || use.err() == Errno::IO) co_return use.err();
     auto leased = leases_.guard(*file, use.ok() ? kj::mv(*use) : kj::Own<LeaseUse>());
+    auto suspensions = file->lease().suspensions();
     co_await leased.lock(LeasedFile::Mode::EXCLUSIVE);
     co_await leased.lockCommits();
     if (undoes.get() != nullptr && !undoes->mayBeUndone(*file)) co_return Errno::AGAIN;
     leased.beginChange();
     if (use.ok()) {
       auto err = co_await leased.commit();  // also fails if the lease was lost while locking
-      if (err != Errno::OK && file->isSuspended()) continue;
+      if (err != Errno::OK && file->lease().suspensions() != suspensions) continue;  // S8
       if (err != Errno::OK) co_return err;
     }
     oldSize = co_await leased.resize(set.to.size, fill, set.onlyEra);

@@ -115,7 +115,7 @@ Client::Client(Env& env, VfsOptions options)
       copies_(session_, metadata_, refs_, openFiles_, lookups_, creator_, namespace_, copyWriter_,
               options_.localCopies),
       recovery_(session_, mutations_, kernel_, files_, locks_, sqlite_, leases_, replay_, copies_,
-                tasks_, options_.recoversWork),
+                journalBudget_, tasks_, options_.recoversWork),
       quotas_(metadata_, statfs_, credits_, soft_, options_.readOnly),
       policies_(session_, metadata_, files_, relocator_, openFiles_, soft_, tasks_,
                 options_.readOnly),
@@ -130,7 +130,7 @@ Client::Client(Env& env, VfsOptions options)
       integrity_(metadata_, pastTree_, history_, soft_),
       openRights_(session_, router_, privileges_),
       housekeeper_(env, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
-                   reporter_, options_.memoryBytes / 8),
+                   reporter_, journalBudget_, options_.memoryBytes / 8),
       events_(kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_, recalls_,
               bulkRelease_, refs_, recovery_),
       transfer_({session_, storage_.writer(), kernel_,       credits_, accesses_,
@@ -145,7 +145,9 @@ Client::Client(Env& env, VfsOptions options)
   credits_.setListener(flusher_);
   accesses_.setListener(accessSender_);
   mutations_.setListener(recalls_);
+  flusher_.setListener(recalls_);
   recalls_.setListener(recovery_);
+  journals_.setListener(recovery_);
   cache_.limit(cachedMax(options_));
 }
 

@@ -107,13 +107,14 @@ void ClientTransfer::restoreAfterCrash(schema::ClientState::Reader from) {
   }
   for (auto id : from.getSession().getCrashed()) predecessor_.sessions.emplace_back(id);
   for (auto ino : from.getCrash().getLockedFiles()) predecessor_.locked.emplace_back(ino);
+  parts_.recovery.restore(from.getCrash(), predecessor_);
 }
 
 void ClientTransfer::resume() {
   for (auto* file : parts_.files.all()) {
     if (predecessor_.sessions.empty()) {
       file->kernel().leaseReturned();
-    } else if (parts_.files.failsSomeReads(*file)) {
+    } else if (parts_.files.hasFailedHandle(*file)) {
       (void)file->kernel().invalidatePages();
     }
   }
@@ -125,6 +126,7 @@ void ClientTransfer::recordIn(Recorder recorder) {
   parts_.oplog.recordIn(recorder);
   parts_.kernel.inodes().recordIn(recorder);
   parts_.files.recordIn(recorder);
+  parts_.recovery.recordIn(recorder);
   parts_.locks.holders().recordIn(recorder);
   parts_.directories.recordIn(recorder);
   parts_.pastTree.recordIn(recorder);

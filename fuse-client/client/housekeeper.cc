@@ -14,7 +14,7 @@ constexpr uint64_t kBytesPerFile = 2'000;
 
 Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
                          LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs,
-                         WriteReporter& reporter, uint64_t memoryBytes)
+                         WriteReporter& reporter, JournalBudget& journals, uint64_t memoryBytes)
     : env_(env),
       oplog_(oplog),
       files_(files),
@@ -24,6 +24,7 @@ Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks,
       readAhead_(readAhead),
       refs_(refs),
       reporter_(reporter),
+      journals_(journals),
       memoryBytes_(memoryBytes) {}
 
 Task<void> Housekeeper::run() {
@@ -38,11 +39,12 @@ void Housekeeper::sweep() {
   if (oplog_.inDoubt()) oplog_.syncInBackground();
   refs_.releasePins();
   readAhead_.dropIdle();
+  journals_.releaseIfIdle();
   bool tight = files_.size() > memoryBytes_ / kBytesPerFile;
   auto unsavedSinceMs = oplog_.oldestMs();
   for (auto file : files_.all()) {
     recalls_.discardIfStuck(*file);
-    files_.recordRisk(*file);
+    files_.record(*file);
     auto& journal = file->contents().journal();
     if (!journal.empty()) unsavedSinceMs = kj::min(unsavedSinceMs, journal.firstMs());
     bool isOld =

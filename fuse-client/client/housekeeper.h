@@ -19,7 +19,7 @@ class Housekeeper {
  public:
   Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks, Flusher& flusher,
               LeaseRecalls& recalls, ReadAhead& readAhead, InodeRefs& refs, WriteReporter& reporter,
-              uint64_t memoryBytes);
+              JournalBudget& journals, uint64_t memoryBytes);
   KJ_DISALLOW_COPY(Housekeeper);
 
   Task<void> run();  // for ever
@@ -38,6 +38,7 @@ class Housekeeper {
   ReadAhead& readAhead_;
   InodeRefs& refs_;
   WriteReporter& reporter_;
+  JournalBudget& journals_;
   const uint64_t memoryBytes_;
   bool commitsClosedFiles_ = false;
 };

@@ -16,6 +16,8 @@ namespace {
 struct SessionAlone : SessionListener, kj::TaskSet::ErrorHandler {
   kj::Promise<void> attaching() override { return note("attaching"); }
   void attached(bool) override { events += "attached "; }
+  kj::Promise<void> beforeClaims(schema::Session::Client) override { return kj::READY_NOW; }
+  void logSynced(const Moment&) override {}
   Claims claims() override { return held; }
   void renewed(uint64_t, uint64_t, bool) override {}
   bool hasCacheRight() override { return false; }
@@ -30,8 +32,8 @@ struct SessionAlone : SessionListener, kj::TaskSet::ErrorHandler {
   kj::Promise<void> report(InodeId, uint64_t, schema::Callback::ReportResults::Builder) override {
     return kj::READY_NOW;
   }
-  void addInheritedCommands(schema::Session::TakeOverParams::Builder) override {}
-  void inheritedCommandsApplied(schema::Session::TakeOverResults::Reader) override {}
+  void addInheritedWork(schema::Session::TakeOverParams::Builder) override {}
+  void tookOver(schema::Session::TakeOverResults::Reader) override {}
   void accessed(schema::Callback::AccessedParams::Reader) override {}
   void recallLocks(InodeId) override {}
   void breakLocks(const FileLock&) override {}
@@ -138,13 +140,18 @@ struct DataPath : SessionAlone {
 };
 
 TEST(Flusher, PublishesNothingThatTheStoresHaveLost) {
+  struct : Flusher::Listener {
+    void interrupt(File& /*file*/, Flusher::Cause cause) override { causes.push_back(cause); }
+    std::vector<Flusher::Cause> causes;
+  } interruptions;
   DataPath d;
+  d.flusher.setListener(interruptions);
   d.write("lost");
   d.cluster.powerCut(0);
   d.cluster.powerCut(1);
   EXPECT_EQ(d.world.wait(d.flusher.publish(d.file())), Errno::IO);
   EXPECT_EQ(d.cluster.published, 0u);
-  EXPECT_TRUE(d.file()->errors().unreported());
+  EXPECT_EQ(interruptions.causes, std::vector{Flusher::Cause::STORES});
 }
 
 TEST(FileLeases, ARecallPublishesBeforeItReleases) {

@@ -28,13 +28,19 @@ class SessionEvents final : public SessionListener {
 
   kj::Promise<void> attaching() override;
   void attached(bool allowsWriteBehind) override;
+  kj::Promise<void> beforeClaims(schema::Session::Client server) override {
+    return oplog_.sendUnsyncedAgain(kj::mv(server));
+  }
   Claims claims() override;
-  void addInheritedCommands(schema::Session::TakeOverParams::Builder to) override {
+  void addInheritedWork(schema::Session::TakeOverParams::Builder to) override {
     oplog_.addInherited(to);
+    recovery_.addInherited(to);
   }
-  void inheritedCommandsApplied(schema::Session::TakeOverResults::Reader answer) override {
+  void tookOver(schema::Session::TakeOverResults::Reader answer) override {
     oplog_.inheritedApplied(answer);
+    recovery_.tookOver(answer);
   }
+  void logSynced(const Moment& upTo) override { oplog_.confirmSynced(upTo); }
   void renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) override;
   bool hasCacheRight() override { return cache_.valid(); }
   void disconnected() override;

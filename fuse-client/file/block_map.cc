@@ -99,23 +99,6 @@ void BlockMap::shorten(uint64_t index, uint32_t end) {
   }
 }
 
-std::vector<BlockId> BlockMap::rollBack(uint64_t publishedSize) {
-  std::vector<BlockId> abandoned;
-  for (auto& [index, old] : std::exchange(published_, {})) {
-    auto row = rows_.find(index);
-    if (row->second.block != old.block) abandoned.push_back(row->second.block);
-    if (old.end == 0) {
-      drop(row);
-      continue;
-    }
-    // It stays dirty, since cut() may have shortened it.
-    delta_ += int64_t{old.allocated()} - row->second.allocated();
-    row->second = kj::mv(old);
-  }
-  size_ = publishedSize;
-  return abandoned;
-}
-
 std::map<uint64_t, FileRow> BlockMap::publishedRows() const {
   auto rows = published_;
   rows.insert(rows_.begin(), rows_.end());

@@ -75,8 +75,6 @@ class BlockMap {
   void written(uint64_t index, BlockId block, uint32_t to, const UnitSet& filled,
                const UnitSet& punched);
   // The row reaches at least to `to`. A unit in both sets is filled.
-  std::vector<BlockId> rollBack(uint64_t publishedSize);
-  // Undoes written() for all that is not published. Returns the blocks that have lost their rows.
   BlockId blockOf(uint64_t index) const;  // 0: a hole
   void resize(uint64_t size);
   // What the name server does with the same command: rows past the end go, the last one is cut.
@@ -100,7 +98,7 @@ class BlockMap {
   bool complete() const { return complete_; }
 
   const std::map<uint64_t, FileRow>& rows() const { return rows_; }
-  std::map<uint64_t, FileRow> publishedRows() const;  // as after rollBack()
+  std::map<uint64_t, FileRow> publishedRows() const;  // without what written() has added since
   const std::set<uint64_t>& dirty() const { return dirty_; }
   const std::set<uint64_t>& recounted() const { return recounted_; }
   // Rows whose holes have changed. They are published too, but no data depends on that.

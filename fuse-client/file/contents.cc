@@ -35,6 +35,10 @@ void Contents::modified(const Time& at, uint64_t nowMs, bool append) {
   mtimeSet_ = false;
 }
 
+void Contents::writtenBy(std::optional<Author> author) {
+  author_ = std::exchange(hasWrites_, true) && author_ != author ? std::nullopt : author;
+}
+
 void Contents::addWritten(Written written, uint64_t storeWritesBefore) {
   ++storeWrites_;
   if (!written.synced) {
@@ -119,34 +123,19 @@ bool Contents::endSync(const SyncStamps& synced) {
   auto isLost = [&synced](auto& one) {
     return synced.contains(one.first.chain) && !covered(one.first, synced);
   };
-  if (std::ranges::none_of(std::exchange(syncing_, {}), isLost)) return true;
-  std::erase_if(unsynced_, isLost);  // later writes that went with the same power cut
-  return false;
+  if (std::ranges::any_of(syncing_, isLost)) return false;
+  syncing_.clear();
+  return true;
 }
 
-bool Contents::mayHaveLostWrites(const View& view) const {
-  auto isOfOldEpoch = [&view](auto& one) {
-    const auto* chain = view.chain(one.first.chain);
-    return chain == nullptr || chain->epoch != one.first.epoch;
+bool Contents::mayHaveLostWrites(const View& view, ChainId chain) const {
+  auto isOfOldEpoch = [&](auto& one) {
+    if (chain && chain != one.first.chain) return false;
+    const auto* now = view.chain(one.first.chain);
+    return now == nullptr || now->epoch != one.first.epoch;
   };
   return std::ranges::any_of(unsynced_, isOfOldEpoch) ||
          std::ranges::any_of(syncing_, isOfOldEpoch);
-}
-
-void Contents::rollBack() {
-  for (auto block : map_.rollBack(publishedSize_)) replaced_.push_back(block);
-  journal_.clear();
-  provisional_ = {};
-  appendsOnly_ = false;
-  dataDirty_ = true;
-}
-
-std::vector<BlockId> Contents::discardChanges() {
-  auto publish = beginPublish();
-  for (auto& one : publish.rows) map_.clean(one.index, one.row);
-  mtimeDirty_ = false;
-  unsynced_.clear();
-  return std::exchange(replaced_, {});
 }
 
 Contents::Publish Contents::beginPublish() {
@@ -187,11 +176,24 @@ bool Contents::endPublish(const Publish& publish, const Time& mtime) {
   return true;
 }
 
-bool Contents::wasPublishedAs(const Contents& now) const {
-  if (now.publishedSize_ == publishedSize_ &&
-      (publishedSize_ == 0 || now.mtime_ == publishedMtime_))
-    return true;
-  return now.publishedSize_ == sentSize_ && now.mtime_ == sentMtime_;
+Contents::Baseline Contents::baseline() const {
+  return {publishedSize_, sentSize_, publishedMtime_, knownCtime_, sentMtime_, mtimeDirty_};
+}
+
+bool Contents::Baseline::matches(const Contents& now) const {
+  if (now.publishedSize_ == size && (size == 0 || now.mtime_ == mtime)) return true;
+  return now.publishedSize_ == sentSize && now.mtime_ == sentMtime;
+}
+
+void Contents::restore(const Baseline& baseline, uint32_t blockBytes) {
+  publishedSize_ = baseline.size;
+  sentSize_ = baseline.sentSize;
+  publishedMtime_ = baseline.mtime;
+  knownCtime_ = baseline.ctime;
+  sentMtime_ = baseline.sentMtime;
+  mtimeDirty_ = baseline.mtimeDirty && !journal_.empty();
+  mtime_ = mtimeDirty_ ? journal_.lastMtime() : publishedMtime_;
+  map_.reset(std::max(publishedSize_, journal_.end()), blockBytes, false);
 }
 
 }  // namespace dfs

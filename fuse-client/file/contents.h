@@ -41,6 +41,12 @@ class Contents {
   // --- writes
   void written(uint64_t nowMs);
   void modified(const Time& at, uint64_t nowMs, bool append = false);
+  struct Author {
+    uint32_t uid, gid;
+    bool operator==(const Author&) const = default;
+  };
+  void writtenBy(std::optional<Author> author);                 // Null: the writer is not known.
+  std::optional<Author> soleAuthor() const { return author_; }  // of all writes under this lease
   Time nextMtime(const Time& now) const;
   uint64_t storeWrites() const { return storeWrites_; }          // answered so far
   void addWritten(Written written, uint64_t storeWritesBefore);  // as counted when it was sent
@@ -75,11 +81,8 @@ class Contents {
   std::set<ChainId> unsyncedChains() const;
   std::vector<ChainId> beginSync();  // of the writes so far. One at a time; it may be abandoned
   bool endSync(const SyncStamps& synced);  // false: some of them are lost (Y3)
-  bool mayHaveLostWrites(
-      const View& view) const;  // a chain has changed since a write that is not synced
-  void rollBack();              // to the published block list and size (Y13)
-  std::vector<BlockId> discardChanges();
-  // After rollBack(), of a file that is gone: nothing is left to publish. Returns the blocks to delete.
+  bool mayHaveLostWrites(const View& view, ChainId chain = {}) const;
+  // That chain, or by default any, has changed since a write to it that is not synced.
 
   struct Publish {
     // The state when a publish began. Later writes belong to the next one.
@@ -107,16 +110,25 @@ class Contents {
   // An fsync has put name, block list and size on the name server's disk, and only publishing has changed them since.
   void setMetadataDurable(bool durable) { metadataDurable_ = durable; }
   bool hasPublishedWrite() const { return hasPublishedWrite_; }  // its mtime, under this lease
-  const Time& knownCtime() const { return knownCtime_; }         // as of the last takeTimes()
-  bool wasPublishedAs(const Contents& now) const;
-  // Size and mtime of `now` are those that this mount published or sent last.
+
+  struct Baseline {
+    // What this mount has last published or sent. A replay compares the file with it (S8).
+    uint64_t size = 0, sentSize = 0;
+    Time mtime, ctime, sentMtime;
+    bool mtimeDirty = false;
+    bool operator==(const Baseline&) const = default;
+    bool matches(const Contents& now) const;  // by size and mtime
+  };
+  Baseline baseline() const;
+  void restore(const Baseline& baseline, uint32_t blockBytes);
+  // After a crash, and after the journal. The block list stays unknown.
 
  private:
   BlockMap map_;
   WriteJournal journal_;
   uint64_t allocatedBase_ = 0;  // before what map_.allocatedDelta() says
   uint64_t publishedSize_ = 0;
-  Time publishedMtime_, knownCtime_;
+  Time publishedMtime_, knownCtime_;  // the latter as of the last takeTimes()
   bool hasPublishedWrite_ = false;
   uint64_t sentSize_ = 0;  // with sentMtime_: of the last publish, whose reply may not have come
   Time sentMtime_;
@@ -126,6 +138,8 @@ class Contents {
       false;  // by a program (it lies after the ctime): the next write's may be earlier
   bool dataDirty_ = false;  // written since the last publish, rows and size perhaps unchanged
   std::optional<bool> appendsOnly_;  // of the changes under this lease; none: there was none
+  std::optional<Author> author_;
+  bool hasWrites_ = false;
   uint64_t dirtySinceMs_ = 0;
   std::map<WriteStamp, uint64_t> unsynced_, syncing_;  // to the number of its last write
   uint64_t storeWrites_ = 0;

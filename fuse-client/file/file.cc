@@ -102,17 +102,8 @@ void File::closed(FileHandle handle, int flags) {
 void File::loseData(kj::StringPtr why, Errno err) {
   KJ_LOG(ERROR, "data of a file that was not yet synced is lost", ino_, why, nameOf(err));
   ++losses_;
+  lastLoss_ = err;
   errors_.record(err, handles_);
-}
-
-void File::rollBack() {
-  contents_.rollBack();
-  ++rollbacks_;
-  ++changes_;
-  rolledBackAt_ = io_->begun();
-  io_->restartReads();
-  lease_->invalidateAttributes();
-  kernel_->markStale();
 }
 
 void File::fenceHandles() {
@@ -120,16 +111,22 @@ void File::fenceHandles() {
   errors_.fence(handles_);
 }
 
-File::CrashRisk File::crashRisk() const {
-  // Not dirty(): after an fdatasync only the mtime is left to commit.
-  bool losesWrites = recovering_ || !contents_.journal().empty() || !contents_.onlyOverwritten() ||
-                     io_->any(PendingIo::Which::EARLY) || errors_.anyOfHandles();
-  return {losesWrites, !unlinked_ && (losesWrites || errors_.any())};
+File::CrashRecord File::crashRecord() const {
+  CrashRecord record{.hasError = !unlinked_ && errors_.any(),
+                     .handlesHaveError = errors_.anyOfHandles()};
+  if (recovering_) {
+    record.writes = recoveredWrites_;
+  } else if (!contents_.journal().empty()) {
+    record.writes = {contents_.baseline(), ownership_, !lacksXattrs()};
+  }
+  record.unlinked = record.writes && unlinked_;
+  return record;
 }
 
 // --- recovery ---
 
-void File::beginRecovery(uint64_t era) {
+void File::beginRecovery(uint64_t era, const CrashRecord::Writes& writes) {
+  recoveredWrites_ = writes;
   recovering_ = true;
   recoveryEra_ = era;
 }

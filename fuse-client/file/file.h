@@ -6,7 +6,7 @@
 //   1. While the lease is held, contents() is the truth about the file, unless it is recovering().
 //   2. Nothing is dirty without the lease.
 //   3. A recall is answered when no LeaseUse is left and nothing is dirty.
-//   4. Only LeasedFile changes the contents, and only Flusher commits them or rolls them back. The lock order is in leased_file.h.
+//   4. Only LeasedFile changes the contents, and only Flusher commits them. The lock order is in leased_file.h.
 
 #include "fuse-client/file/appends.h"
 #include "fuse-client/file/contents.h"
@@ -18,6 +18,7 @@
 #include "fuse-client/file/write_report.h"
 #include "fuse-client/kernel/inode_map.h"
 #include "fuse-client/meta/file_lease.h"
+#include "fuse-client/remote/last_use.h"
 
 #include <map>
 #include <set>
@@ -58,6 +59,7 @@ class File final : public kj::Refcounted {
 
   struct Ownership {
     uint32_t mode = 0, uid = 0, gid = 0;
+    bool operator==(const Ownership&) const = default;
   };
   const Ownership& ownership() const { return ownership_; }
   void takeOwnership(schema::Attr::Reader attr) {
@@ -78,6 +80,8 @@ class File final : public kj::Refcounted {
   StoreRequests& storeRequests() { return storeRequests_; }
   bool isStuck(ViewPools& pools) const;  // its lease cannot be released until a chain serves again
   const FifoLock& publishing() const { return publishing_; }
+  kj::Promise<void> commandsAnswered() { return publishing_.alone().ignoreResult(); }
+  // The commits and other commands that hold or await the commit lock now have ended.
   Appends& appends() { return appends_; }
   DirectWrites& directWrites() { return directWrites_; }
   uint64_t changes() const {
@@ -113,23 +117,38 @@ class File final : public kj::Refcounted {
   WriteErrors& errors() { return errors_; }
   uint32_t losses() const { return losses_; }
   void loseData(kj::StringPtr why, Errno err = Errno::IO);
-  uint32_t rollbacks() const { return rollbacks_; }  // to the published contents (Y13)
-  bool hasRolledBackIo() const {
-    return io_->anyBefore(rolledBackAt_);
-  }  // in progress since before the last
+  Errno lastLoss() const { return lastLoss_; }
   bool isUntouchedSinceClose() const { return ioAtClose_ == io_->begun(); }  // no read or write
   void fenceHandles();  // nothing is lost, but the open ones must not write any more
-  struct CrashRisk {
-    bool losesWrites = false, failsSync = false;
-    bool operator==(const CrashRisk&) const = default;
-  };
-  CrashRisk crashRisk() const;  // what the death of this process would mean now (U7)
-  CrashRisk& recordedRisk() { return recordedRisk_; }
 
-  // --- recovery of an ended session's writes (S8). Calls on the file wait meanwhile.
+  // --- what a successor needs after a crash (U6)
+  struct CrashRecord {
+    struct Writes {
+      Contents::Baseline baseline;
+      Ownership owner;
+      bool mayHaveAcl = false;
+      bool operator==(const Writes&) const = default;
+    };
+    std::optional<Writes> writes;  // Present while a journal may have entries.
+    bool hasError = false, handlesHaveError = false, unlinked = false;
+    bool operator==(const CrashRecord&) const = default;
+  };
+  CrashRecord crashRecord() const;
+
+  // --- the pages of an ended session (S3)
+  struct MappedOrigin {
+    WorkOrigin work;
+    DataVersion version;  // The pages were read from it.
+  };
+  bool hasStalePages() const { return stalePageDrops_ > 0; }
+  kj::Promise<void> whenPagesGoStale() { return pagesGoStale_.next(); }
+  kj::Own<MappedOrigin>& mappedOrigin() { return mappedOrigin_; }
+  // As of the last session that ended. Null: stores into its mappings are not worth keeping.
+
+  // --- the recovery of interrupted writes (S8). Calls on the file wait meanwhile.
   bool recovering() const { return recovering_; }
   uint64_t recoveryEra() const { return recoveryEra_; }  // in which the last one began
-  void beginRecovery(uint64_t era);
+  void beginRecovery(uint64_t era, const CrashRecord::Writes& writes);
   void endRecovery();
   kj::Promise<void> recovered();
   void noteSuspended();  // before its contents are taken for a recovery (G17)
@@ -158,11 +177,11 @@ class File final : public kj::Refcounted {
   // Of its allocated bytes, by these and by a write of that range.
 
  private:
+  friend class FileTable;
   friend class Flusher;
   friend class LeasedFile;
 
   FifoLock& blockLock(uint64_t index);
-  void rollBack();
   void takeResult(schema::Attr::Reader attr);
   // Of a command of this mount that has changed the published contents.
 
@@ -191,12 +210,16 @@ class File final : public kj::Refcounted {
   WriteReport report_;
   WriteErrors errors_;
   uint32_t losses_ = 0;
-  uint32_t rollbacks_ = 0;
-  uint64_t ioAtClose_ = 0;     // PendingIo::begun() when its last handle was closed
-  uint64_t rolledBackAt_ = 0;  // PendingIo::begun()
-  CrashRisk recordedRisk_;
+  Errno lastLoss_ = Errno::IO;
+  uint64_t ioAtClose_ = 0;  // PendingIo::begun() when its last handle was closed
+  CrashRecord recorded_;
+
+  uint32_t stalePageDrops_ = 0;
+  Signal pagesGoStale_;
+  kj::Own<MappedOrigin> mappedOrigin_;
 
   bool recovering_ = false;
+  CrashRecord::Writes recoveredWrites_;
   uint64_t recoveryEra_ = 0;
   Signal recoveryEnded_;
   kj::Own<Attr> suspendedAs_;

@@ -21,8 +21,8 @@ FileLeases::FileLeases(Env& env, Session& session, MetadataCache& cache,
       flusher_(flusher),
       tasks_(tasks) {}
 
-kj::Promise<Outcome<LeasedFile>> FileLeases::acquire(File& file, bool append) {
-  kj::Promise<Outcome<kj::Own<LeaseUse>>> granted = exclusive(kj::addRef(file), append);
+kj::Promise<Outcome<LeasedFile>> FileLeases::acquire(File& file, Use kind) {
+  kj::Promise<Outcome<kj::Own<LeaseUse>>> granted = exclusive(kj::addRef(file), kind);
   return granted.then([this, kept = kj::addRef(file)](
                           Outcome<kj::Own<LeaseUse>>&& use) mutable -> Outcome<LeasedFile> {
     if (!use.ok()) return use.err();
@@ -61,20 +61,18 @@ Task<Outcome<FileLeases::Both>> FileLeases::acquireToRelocate(kj::Own<File> file
   co_return co_await acquireBoth(kj::mv(file), kj::mv(keeper));
 }
 
-Task<Outcome<kj::Own<LeaseUse>>> FileLeases::exclusive(kj::Own<File> file, bool append) {
+Task<Outcome<kj::Own<LeaseUse>>> FileLeases::exclusive(kj::Own<File> file, Use kind) {
   for (;;) {
     if (file->recovering()) co_await file->recovered();
-    auto use = co_await useLease(kj::addRef(*file), append);
+    auto use = co_await useLease(kj::addRef(*file), kind);
     if (!file->recovering()) co_return kj::mv(use);
   }
 }
 
-Task<Outcome<kj::Own<LeaseUse>>> FileLeases::useLease(kj::Own<File> file, bool append) {
+Task<Outcome<kj::Own<LeaseUse>>> FileLeases::useLease(kj::Own<File> file, Use kind) {
   for (;;) {
     file->touch();
-    bool rest = append && file->appends().expectsRest() && !file->lease().isSuspended() &&
-                env_.clock.bootMs() < file->lease().recalledAtMs() + kSplitAppendMsMax;
-    if (file->held() && (!file->lease().leaving() || rest)) {
+    if (file->held() && (!file->lease().leaving() || passesRecall(*file, kind))) {
       if (session_.leaseValid()) co_return file->lease().use();
       co_await session_.whenValid();
       continue;
@@ -84,6 +82,14 @@ Task<Outcome<kj::Own<LeaseUse>>> FileLeases::useLease(kj::Own<File> file, bool a
     auto use = co_await kj::mv(granted);
     co_return kj::mv(use);
   }
+}
+
+bool FileLeases::passesRecall(File& file, Use kind) {
+  auto& lease = file.lease();
+  if (lease.isSuspended()) return false;
+  if (kind == Use::RETRY) return lease.used();
+  return kind == Use::APPEND && file.appends().expectsRest() &&
+         env_.clock.bootMs() < lease.recalledAtMs() + kSplitAppendMsMax;
 }
 
 Task<kj::Own<LeaseUse>> FileLeases::holdStill(kj::Own<File> file) {

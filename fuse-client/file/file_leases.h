@@ -25,7 +25,13 @@ class FileLeases {
              kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(FileLeases);
 
-  kj::Promise<Outcome<LeasedFile>> acquire(File& file, bool append = false);
+  enum class Use {
+    // Only the last two may begin during a recall.
+    NEW,
+    APPEND,  // It may be the rest of an append that the kernel has split.
+    RETRY,   // It is an interrupted write, for which later writes may be waiting with the lease.
+  };
+  kj::Promise<Outcome<LeasedFile>> acquire(File& file, Use kind = Use::NEW);
   // exclusive(), then guard(). The guard's first lock validates the lease.
   LeasedFile guard(File& file, kj::Own<LeaseUse> use);
 
@@ -38,9 +44,9 @@ class FileLeases {
   Task<Outcome<Both>> acquireToRelocate(kj::Own<File> file, kj::Own<File> keeper);
   // The same, also in a mirror (J7). BUSY: the file's holder does not answer.
 
-  Task<Outcome<kj::Own<LeaseUse>>> exclusive(kj::Own<File> file, bool append = false);
-  // Acquires the lease if need be. append: the rest of a split append may go on during a recall.
-  Task<Outcome<kj::Own<LeaseUse>>> useLease(kj::Own<File> file, bool append);
+  Task<Outcome<kj::Own<LeaseUse>>> exclusive(kj::Own<File> file, Use kind = Use::NEW);
+  // Acquires the lease if need be.
+  Task<Outcome<kj::Own<LeaseUse>>> useLease(kj::Own<File> file, Use kind = Use::NEW);
   // The same without waiting for a recovery.
   Task<kj::Own<LeaseUse>> holdStill(kj::Own<File> file);
   // For a request that changes keep overtaking: under the lease, other mounts wait. Null: it was refused.
@@ -51,6 +57,7 @@ class FileLeases {
   // The lease in the reply to a create of that era, unless it is void by now.
 
  private:
+  bool passesRecall(File& file, Use kind);
   Task<void> requestGrant(kj::Own<File> file);
   void install(File& file, schema::Grant::Reader grant, schema::Attr::Reader attr);
 

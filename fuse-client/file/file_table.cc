@@ -42,7 +42,7 @@ std::vector<File*> FileTable::all(InodeId from, InodeId to) {
 }
 
 void FileTable::evictIfUnused(File& file) {
-  if (file.held() || file.isOpen() || file.isShared() || file.errors().isDue()) return;
+  if (file.held() || file.isOpen() || file.isShared() || file.errors().unreported()) return;
   auto ino = file.ino();
   auto& kernel = file.kernel();
   if (auto* view = inodes_.view(ino)) {
@@ -51,7 +51,7 @@ void FileTable::evictIfUnused(File& file) {
     if (kernel.cache().present) summaries_[ino.value] = kernel.cache();
   }
   lastEvictedDrop_ = kj::max(lastEvictedDrop_, file.lease().dropNumber());
-  record(file, {});
+  record(file, File::CrashRecord());
   written_.erase(ino);
   leases_.remove(ino);
   files_.erase(ino);
@@ -135,19 +135,11 @@ void FileTable::checkWriteback(FileHandle handle) {
   auto& file = *handles_.at(handle).file;
   auto mappers = mappersWith(handle);
   if (std::ranges::none_of(mappers, [this](FileHandle one) { return hasFailed(one); })) return;
-  if (!file.errors().isOfCrash())
-    KJ_LOG(ERROR, "writes to a mapping are lost after a crash", file.ino());
-  file.errors().recordCrash();
+  file.loseData("its pages are shared with a program that has lost its locks in a crash");
   file.kernel().markStale();
   written_.insert(file.ino());
-  recordRisk(file);
+  record(file);
   for (auto one : mappers) fail(one);
-}
-
-bool FileTable::mayTakeError(File& file, FileHandle handle) {
-  auto* open = findHandle(handle);
-  return !file.errors().isOfCrash() || open == nullptr || open->isOwners ||
-         (open->flags & O_ACCMODE) != O_RDONLY;
 }
 
 bool FileTable::hasSeveralUsers(const File& file) const {
@@ -163,14 +155,9 @@ bool FileTable::hasFailedHandle(const File& file) const {
   });
 }
 
-bool FileTable::failsSomeReads(File& file) const {
-  return file.errors().failsReads() || hasFailedHandle(file);
-}
-
 // --- writes ---
 
 void FileTable::noteWriting(File& file) {
-  record(file, {true, !file.unlinked()});
   written_.insert(file.ino());
   file.touch();
 }
@@ -211,28 +198,44 @@ void FileTable::outdateSummaries() {
 
 void FileTable::dropStalePages(File& file) {
   ++staleDrops_;
-  kernel_.tasks.add(file.kernel().invalidatePages().attach(kj::defer([this]() {
+  ++file.stalePageDrops_;
+  file.pagesGoStale_.wake();
+  auto end = [this, own = kj::addRef(file)]() mutable {
     --staleDrops_;
+    --own->stalePageDrops_;
     staleDropped_.wake();
-  })));
+  };
+  kernel_.tasks.add(file.kernel().invalidatePages().attach(kj::defer(kj::mv(end))));
 }
 
 // --- remounts and crashes ---
 
-void FileTable::record(File& file, File::CrashRisk risk) {
-  if (std::exchange(file.recordedRisk(), risk) == risk) return;
+void FileTable::record(File& file, const File::CrashRecord& now) {
+  if (std::exchange(file.recorded_, now) == now) return;
   auto ino = file.ino();
-  if (risk == File::CrashRisk()) return recorder_.erase(RecordKind::UNSAVED_FILE, ino.value);
-  recorder_.put<schema::ClientState::UnsavedFile>(RecordKind::UNSAVED_FILE, ino.value,
-                                                  [&](auto to) {
-                                                    to.setHasWrites(risk.losesWrites);
-                                                    to.setFailsSync(risk.failsSync);
-                                                    to.setFailsReads(file.errors().failsReads());
-                                                    KJ_IF_MAYBE(name, inodes_.nameOf(ino)) {
-                                                      to.setDirectory(name->directory.value);
-                                                      to.setName(dataOf(name->name));
-                                                    }
-                                                  });
+  if (now == File::CrashRecord()) return recorder_.erase(RecordKind::UNSAVED_FILE, ino.value);
+  auto fill = [&](schema::ClientState::UnsavedFile::Builder to) {
+    to.setHasError(now.hasError);
+    to.setHandlesHaveError(now.handlesHaveError);
+    const auto& name = inodes_.nameOf(ino).orDefault(file.lastName());
+    to.setDirectory(name.directory.value);
+    to.setName(dataOf(name.name));
+    if (!now.writes) return;
+    const auto& [baseline, owner, mayHaveAcl] = *now.writes;
+    to.setHasWrites(true);
+    to.setUnlinked(now.unlinked);
+    to.setMayHaveAcl(mayHaveAcl);
+    to.setMode(owner.mode);
+    to.setUid(owner.uid);
+    to.setGid(owner.gid);
+    to.setSize(baseline.size);
+    to.setSentSize(baseline.sentSize);
+    toWire(baseline.mtime, to.initMtime());
+    toWire(baseline.ctime, to.initCtime());
+    toWire(baseline.sentMtime, to.initSentMtime());
+    to.setMtimeDirty(baseline.mtimeDirty);
+  };
+  recorder_.put<schema::ClientState::UnsavedFile>(RecordKind::UNSAVED_FILE, ino.value, fill);
 }
 
 void FileTable::record(FileHandle handle) {
@@ -275,7 +278,7 @@ void FileTable::restore(schema::ClientState::Reader from, uint64_t era) {
   for (auto saved : from.getFiles()) {
     auto* file = add(InodeId(saved.getPages().getIno()));
     file->restore(saved);
-    recordRisk(*file);
+    record(*file);
     if (file->errors().any()) written_.insert(file->ino());
   }
   for (auto saved : from.getClosedFiles()) summaries_[saved.getIno()] = fromWire(saved);

@@ -60,7 +60,6 @@ class FileTable {
     bool direct;   // Vfs::Opened::direct
     uint64_t request = 0;   // Caller::request
     uint32_t uid = kUnknownUid;  // who opened it
-    bool isOwners = false;  // or root's; known only if the file had the error of a crash
   };
   uint64_t newHandleNumber();  // for directories too
   FileHandle open(Handle handle);
@@ -71,19 +70,17 @@ class FileTable {
   std::set<FileHandle> mappersWith(FileHandle handle);  // whose stores its write-back may carry
   void checkWriteback(FileHandle handle);
   // Fails it, and records a loss, if the pages may hold stores of a mapping whose handle has failed.
-  bool mayTakeError(File& file, FileHandle handle);  // by an fsync
   bool hasFailed(FileHandle handle) const { return failed_.contains(handle); }
   bool hasFailedHandle(const File& file) const;
-  bool failsSomeReads(File& file) const;  // through such a handle, or by U10
   size_t handleCount() const { return handles_.size(); }
   bool hasSeveralUsers(const File& file) const;  // among its handles, or it may have
 
   // --- writes
   void noteWriting(File& file);  // a write has begun
-  void recordRisk(File& file) {
-    if (recorder_.isOn()) record(file, file.crashRisk());
+  void record(File& file) {
+    if (recorder_.isOn()) record(file, file.crashRecord());
   }
-  // After it may have fallen. Until then a crash would fail the file needlessly.
+  // For a successor (U6). It must follow each change of what File::crashRecord() returns.
   Time nextMtime(File& file);
   bool anyUnsaved();  // or has an error that was not reported
 
@@ -107,7 +104,7 @@ class FileTable {
 
  private:
   File* add(InodeId ino, const CachedPages::Summary& cache = {});
-  void record(File& file, File::CrashRisk risk);
+  void record(File& file, const File::CrashRecord& now);
   void record(FileHandle handle);
   void recordNextHandle();
   void save(FileHandle number, schema::ClientState::Handle::Builder to) const;

@@ -63,7 +63,7 @@ TEST(FileTable, OnlyAHandleForReadingAndWritingMayHaveAMapping) {
 TEST(FileTable, AFileIsChangingWhileItsJournalIsReplayed) {
   Table t;
   auto file = t.files.get(kTableFile);
-  file->beginRecovery(1);
+  file->beginRecovery(1, {});
   EXPECT_TRUE(file->isChanging());
   file->endRecovery();
   EXPECT_FALSE(file->isChanging());

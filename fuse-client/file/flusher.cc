@@ -96,15 +96,14 @@ Task<Errno> Flusher::publishNow(kj::Own<File> file, bool lock) {
   if (!guard.valid()) co_return err;
   if (err == Errno::OK) {
     if (contents.endPublish(pending, mtime)) tasks_.add(kernel_.invalidateFile(file->ino()));
-    files_.recordRisk(*file);
+    files_.record(*file);
     blockIds_.discard(kj::mv(pending.replaced));
   } else {
     contents.failPublish(pending);
   }
-  if (err == Errno::STALE) {
-    // The name server has lost the file's creation (Y9), so nothing of it can ever be committed.
-    err = rollBack(*file, "the file no longer exists");
-    blockIds_.discard(contents.discardChanges());
+  if (err == Errno::STALE && !file->recovering()) {
+    listener_->interrupt(*file, Cause::NAME_SERVER);  // The file may not exist any more (Y14).
+    co_return Errno::IO;
   }
   contents.restartDirtyTimer(session_.clock().bootMs());
   noteCloseIfCommitted(*file);
@@ -142,16 +141,9 @@ Task<Errno> Flusher::syncStores(LeaseGuard& guard) {
       file.lease().whenSuspended().then([]() { return Outcome<SyncStamps>(Errno::IO); })));
   if (!synced.ok()) co_return synced.err();
   if (file.contents_.endSync(*synced)) co_return Errno::OK;
-  co_return rollBack(file, "its storage daemons lost what they had not synced");  // Y3
-}
-
-Errno Flusher::rollBack(File& file, kj::StringPtr why) {
-  // It fails once: whoever asks again gets what is left.
-  file.rollBack();
-  file.loseData(why);
-  files_.recentWrites().forget(file.ino());
-  tasks_.add(kernel_.invalidateFile(file.ino()));
-  return Errno::IO;
+  KJ_LOG(WARNING, "the stores have lost unsynced writes to a file", file.ino());  // Y3
+  interrupt(file);
+  co_return Errno::IO;
 }
 
 bool Flusher::mayCarryAccess(InodeId ino) {
@@ -210,6 +202,7 @@ kj::Promise<Errno> Flusher::sendRows(LeaseGuard& guard, const Contents::Publish&
   auto& contents = file.contents_;
   file.countPublish();
   contents.sendingPart(size, pending.mtime);
+  files_.record(file);
   bool pins = contents.quota() && file.isOpen();
   std::unique_ptr<Accesses::Carried> access;
   if (mayCarryAccess(file.ino()))
@@ -284,7 +277,7 @@ Task<Errno> Flusher::saveBytes(kj::Own<File> file) {
   auto journaled = contents.journal().mark();
   auto err = co_await guard.wait(syncStores(guard));
   if (err == Errno::OK && inPlace) contents.journal().trim(journaled);
-  files_.recordRisk(*file);
+  files_.record(*file);
   co_return err;
 }
 

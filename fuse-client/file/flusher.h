@@ -2,7 +2,7 @@
 // Makes a file's writes durable and visible: syncs the stores, then publishes block list, size and mtime to the name server (Y1 to Y4).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: no row or size is published before it is synced. If the stores have lost a write, the file is rolled back (Y13).
+// Invariant: no row or size is published before it is synced. If the stores have lost a write, the file is interrupted (S8).
 
 #include "fuse-client/file/file_table.h"
 #include "fuse-client/file/lease_guard.h"
@@ -20,10 +20,24 @@ namespace dfs {
 
 class Flusher final : public QuotaCredits::Listener {
  public:
+  enum class Cause {
+    STORES,       // They are down, or have lost or failed a write.
+    NAME_SERVER,  // It refuses the commit, so the lease may have kept nobody out.
+  };
+  struct Listener {
+    virtual void interrupt(File& file, Cause cause) = 0;
+    // All uses of the file's lease end at once, and its journal is replayed under a new lease (S8).
+
+   protected:
+    ~Listener() = default;
+  };
+
   Flusher(Session& session, StoreSyncer& storage, KernelCache& kernel, OpLog& oplog,
           Mutations& mutations, BlockIdCache& blockIds, Accesses& accesses, FileTable& files,
           kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Flusher);
+  void setListener(Listener& listener) { listener_ = &listener; }  // before the first write
+  void interrupt(File& file) { listener_->interrupt(file, Cause::STORES); }
 
   kj::Promise<Errno> publish(kj::Own<File> file);
   // All writes that were answered before this call. Runs to its end even if the promise is dropped. Does nothing without the lease.
@@ -53,7 +67,6 @@ class Flusher final : public QuotaCredits::Listener {
   using Rows = std::span<const Contents::Publish::Row>;
 
   Task<Errno> publishAnswered(kj::Own<File> file);
-  Errno rollBack(File& file, kj::StringPtr why);  // and returns the error for its caller
   bool mayCarryAccess(InodeId ino);
   kj::Promise<void> accessSent(InodeId ino);  // unless the commit carries it
   // These REQUIRE the commit lock, and are awaited through their guard.
@@ -79,6 +92,7 @@ class Flusher final : public QuotaCredits::Listener {
   Accesses& accesses_;
   FileTable& files_;
   kj::TaskSet& tasks_;
+  Listener* listener_ = nullptr;
 };
 
 }  // namespace dfs

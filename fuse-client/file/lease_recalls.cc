@@ -46,14 +46,17 @@ void LeaseRecalls::decline(InodeId ino, uint64_t sequence) {
 }
 
 void LeaseRecalls::recall(InodeId ino, uint64_t sequence) {
+  bool reserves = false;
   KJ_IF_MAYBE(file, files_.find(ino)) {
     if (file->held() && file->leaseSequence() == sequence) {
       if (!file->lease().recalled()) tasks_.add(answerRecall(kj::addRef(*file)));
       return;
     }
     if (file->leaseSequence() < sequence) file->lease().giveUp(sequence);
+    // This answer may overtake the release of an interrupted file, so it must reserve it too (S8).
+    reserves = file->recovering() && file->lease().awaited();
   }
-  tasks_.add(sendRelease(ino, sequence));
+  tasks_.add(sendRelease(ino, sequence, reserves));
 }
 
 Task<void> LeaseRecalls::report(InodeId ino, uint64_t sequence,
@@ -134,7 +137,7 @@ Task<void> LeaseRecalls::giveBack(kj::Own<File> file) {
     if (!goesOn()) break;
     if (err == Errno::OK) continue;
     if (tries >= kPublishTries) {
-      file->loseData("the name server rejected it");
+      interrupt(*file, Flusher::Cause::NAME_SERVER);
       break;
     }
     co_await backoff.wait();
@@ -159,19 +162,18 @@ Task<void> LeaseRecalls::release(kj::Own<File> file, bool isSuspended) {
 }
 
 void LeaseRecalls::discardIfStuck(File& file) {
-  if (!file.unlinked() || file.isOpen() || !file.isStuck(session_.pools()) ||
-      file.lease().isSuspended())
-    return;
-  if (!file.lease().recalled()) file.lease().beginRecall(env_.clock.bootMs());
-  suspend(file);
+  if (file.unlinked() && !file.isOpen() && file.isStuck(session_.pools()))
+    interrupt(file, Flusher::Cause::STORES);
 }
 
-void LeaseRecalls::suspend(File& file) {
+void LeaseRecalls::interrupt(File& file, Flusher::Cause cause) {
+  if (!file.held() || file.lease().isSuspended()) return;
+  if (!file.lease().recalled()) file.lease().beginRecall(env_.clock.bootMs());
   auto chains = file.contents().unsyncedChains();
   chains.merge(file.storeRequests().chains());
   auto unpublished = file.contents().unpublishedBlocks();
   file.lease().suspend();
-  listener_->takeWrites(file);
+  listener_->takeWrites(file, cause);
   tasks_.add(releaseSuspended(kj::addRef(file), kj::mv(chains), kj::mv(unpublished)));
 }
 
@@ -186,16 +188,21 @@ Task<void> LeaseRecalls::releaseSuspended(kj::Own<File> file, std::set<ChainId> 
   }
   // What was overwritten in place can be read, so it must not change in a power cut (Y1).
   if (era == session_.era()) co_await attempt(kj::Promise<void>(syncServing(kj::mv(chains))));
-  co_await oplog_.caughtUp();  // a commit may be on its way
+  co_await file->commandsAnswered();  // A late commit would undo the replay.
+  co_await oplog_.caughtUp();
   kernel_.invalidateForOthers(file->ino());
   co_await kernel_.invalidated();
   signs = nullptr;
+  bool reserves = file->recovering();
   if (era == session_.era() && file->held()) {
     blockIds_.discard(kj::mv(unpublished));
-    co_await release(kj::addRef(*file), file->isSuspended());
+    co_await release(kj::addRef(*file), reserves);
   }
   file->lease().endRecall();
   leases_.wakeWaiters(*file);
+  // Only this ends the reservation, and the replay may have given up meanwhile.
+  if (!reserves || era != session_.era()) co_return;
+  [[maybe_unused]] auto use = co_await leases_.useLease(kj::mv(file));
 }
 
 Task<void> LeaseRecalls::syncServing(std::set<ChainId> chains) {
@@ -248,9 +255,8 @@ Task<void> LeaseRecalls::sayReleasing(kj::Own<File> file) {
     }
     KJ_IF_MAYBE(answer, tried.value) {
       if (answer->getMaySuspend() && file->leaseSequence() == sequence &&
-          !file->lease().isSuspended() && file->isStuck(session_.pools()) &&
-          listener_->mayTakeWrites(*file))
-        suspend(*file);
+          file->isStuck(session_.pools()) && listener_->mayTakeWrites(*file))
+        interrupt(*file, Flusher::Cause::STORES);
     }
   }
 }

@@ -19,11 +19,11 @@
 
 namespace dfs {
 
-class LeaseRecalls final : public Mutations::Listener {
+class LeaseRecalls final : public Mutations::Listener, public Flusher::Listener {
  public:
   struct Listener {
     virtual bool mayTakeWrites(File& file) = 0;  // otherwise suspending them would lose them
-    virtual void takeWrites(File& file) = 0;     // with its contents, for a replay (G17)
+    virtual void takeWrites(File& file, Flusher::Cause cause) = 0;  // for a replay (S8)
 
    protected:
     ~Listener() = default;
@@ -44,6 +44,7 @@ class LeaseRecalls final : public Mutations::Listener {
   void releaseIdle(File& file);    // REQUIRES: held, and file.idle()
   void discardIfStuck(File& file);  // the writes of one that is removed and closed (G17)
   void addClaims(Claims& claims);  // leases and pins
+  void interrupt(File& file, Flusher::Cause cause) override;
   void grantAbandoned(InodeId file, uint64_t sequence) override { recall(file, sequence); }
 
  private:
@@ -53,7 +54,6 @@ class LeaseRecalls final : public Mutations::Listener {
   Task<void> requestComes(kj::Own<File> file);
   // A READ or WRITE after this one was called.
   Task<void> sayReleasing(kj::Own<File> file);
-  void suspend(File& file);  // REQUIRES: it is recalled, and stuck
   Task<void> releaseSuspended(kj::Own<File> file, std::set<ChainId> chains,
                               std::vector<BlockId> unpublished);
   Task<void> syncServing(std::set<ChainId> chains);

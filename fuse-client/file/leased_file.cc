@@ -19,8 +19,7 @@ LeasedFile LeasedFile::share() {
 }
 
 bool LeasedFile::valid() const {
-  return holdsLease() && rollbacks_.value_or(file_->rollbacks()) == file_->rollbacks() &&
-         (source_ == nullptr || source_->valid());
+  return holdsLease() && (source_ == nullptr || source_->valid());
 }
 
 // --- locks ---
@@ -76,7 +75,6 @@ void LeasedFile::unlock() {
 
 void LeasedFile::beginChange(Growth* growth) {
   ++file_->changes_;
-  if (!rollbacks_) rollbacks_ = file_->rollbacks();
   file_->contents_.map().setTracksHoles(supports(metadata_.view().format, Feature::SHARED_UNITS));
   if (growth != nullptr) growth->goesOn(*file_);
 }
@@ -130,8 +128,7 @@ void LeasedFile::addCharge(QuotaCharge charge) {
 }
 
 void LeasedFile::addUnsynced(Written written, uint64_t storeWritesBefore) {
-  KJ_REQUIRE(holdsLease(), "a file is changed without its lease", file_->ino());
-  file_->contents_.addWritten(kj::mv(written), storeWritesBefore);
+  contents().addWritten(kj::mv(written), storeWritesBefore);
 }
 
 void LeasedFile::replaceBlock(BlockId unshared) {
@@ -165,7 +162,10 @@ void LeasedFile::shortenBlock(uint64_t index, uint32_t end) {
 }
 
 kj::Own<WriteJournal::Entry> LeasedFile::addToJournal(JournalBudget& budget, FileChange change) {
-  return contents().journal().add(budget, kj::mv(change), metadata_.clock().bootMs());
+  WriteJournal::Stamp stamp{file_->ino(), contents().mtime(), metadata_.clock().bootMs()};
+  auto entry = contents().journal().add(budget, kj::mv(change), stamp);
+  files_.record(*file_);
+  return entry;
 }
 
 void LeasedFile::completeInJournal(WriteJournal::Entry& entry) {

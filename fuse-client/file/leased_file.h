@@ -2,9 +2,9 @@
 // The LeaseGuard under which one operation changes a file. It also takes the file's locks, in order. Others can only read a File's
 // contents, load them from the name server, or drop them with the lease.
 //
-// A lease in use is still lost when its session ends. The stores would accept what the operation
-// sends afterwards as the next session's (C3), so it must stop at once. So must a change that has
-// begun when the file is rolled back (Y13), since it builds on the block list from before.
+// A lease in use is still lost when its session ends, or when the file is interrupted (S8). The
+// stores would accept what the operation sends afterwards as the next session's (C3), and it builds
+// on a block list that is void. So it must stop at once.
 //
 // Thread: the loop's. Owner: a coroutine's frame; FileLeases makes it. It must outlive the promises
 // that it returns, and not move while one is pending. Offsets and sizes are in bytes.
@@ -54,13 +54,14 @@ class LeasedFile final : public LeaseGuard {
   kj::Promise<Errno> commit();  // syncs and publishes the writes that are complete
   kj::Promise<Errno> sync(bool dataOnly);
   // For O_SYNC and O_DSYNC. REQUIRES: no lock, since it may wait for other writes.
+  void interrupt() { flusher_.interrupt(*file_); }  // This guard is invalid afterwards.
 
   // --- local changes, which the next commit publishes
   void updateMtime(bool append = false);  // once for each system call, before it is answered
   void restoreMtime(const Time& mtime);
+  void writtenBy(std::optional<Contents::Author> author) { contents().writtenBy(author); }
   void addCharge(QuotaCharge charge);                             // of a write that is complete
   void addUnsynced(Written written, uint64_t storeWritesBefore);  // as Contents::addWritten
-  // Unlike the others it only REQUIRES: holdsLease()
   void replaceBlock(BlockId unshared);
   // Before blockWritten() with a new block. unshared: the old one, unless there is none or it is shared.
   void blockWritten(uint64_t index, BlockId block, const BlockUpdate& change);
@@ -100,7 +101,6 @@ class LeasedFile final : public LeaseGuard {
   FileTable& files_;
   Flusher& flusher_;
   const LeasedFile* source_ = nullptr;  // of a clone, if that is another file
-  std::optional<uint32_t> rollbacks_;   // of the file, at beginChange()
   // In lock order.
   kj::Own<FifoLock::Hold> ioLock_;
   kj::Own<FifoLock::Hold> commitLock_;

@@ -88,10 +88,11 @@ bool Reader::isCurrent(const Operation& op, const ResolvedMap& map) const {
 }
 
 bool Reader::mayShowLostWrites(const File& file, const std::vector<ReadSlice>& slices) const {
-  // Where a lost write has extended a row, the block has nothing, or bytes that were cut off (Y13).
-  auto isUnpublished = [&file](auto& slice) { return file.map().dirty().contains(slice.index); };
-  return leases_ != nullptr && std::ranges::any_of(slices, isUnpublished) &&
-         file.contents().mayHaveLostWrites(session_.view());
+  // Where a write was lost, the block has older bytes, nothing, or bytes that were cut off (Y3).
+  return leases_ != nullptr && std::ranges::any_of(slices, [&](auto& slice) {
+           auto chain = slice.block.chain();
+           return chain && file.contents().mayHaveLostWrites(session_.view(), chain);
+         });
 }
 
 Task<void> Reader::holdOffWriters(Operation& op) {
@@ -144,7 +145,7 @@ Task<ReadResult> Reader::readBlocks(Operation& op, ResolvedMap& map) {
   auto data = co_await kj::mv(fetched);
   if (map.holdsLease()) co_await session_.whenValid();
   if (isCurrent(op, map) && map.isLeased() && mayShowLostWrites(op.file, slices)) {
-    co_await leases_->verifyWrites(op.file);  // the file keeps its errors
+    co_await leases_->verifyWrites(op.file);
     map.expire();
     co_return Errno::AGAIN;
   }

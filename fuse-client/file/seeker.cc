@@ -53,7 +53,10 @@ Task<Outcome<kj::Maybe<uint64_t>>> Seeker::seekOnce(kj::Own<File> file, uint64_t
   // It may go on to any other chain.
   auto found = co_await requests.track(
       {}, requests.track(chain, seekUnits(file->map(), offset, data, file->lease().view())));
-  if (file->lease().suspensions() != suspensions) {  // G17
+  // A write that the stores have lost looks like a hole (Y3).
+  bool isInDoubt = use->good() && file->contents().mayHaveLostWrites(session_.view());
+  if (isInDoubt) co_await flusher_.verifyWrites(kj::addRef(*file));
+  if (file->lease().suspensions() != suspensions) {  // S8
     use = nullptr;
     co_return co_await seekOnce(kj::mv(file), offset, data, passesHole);
   }
@@ -95,7 +98,10 @@ Task<Outcome<kj::Maybe<uint64_t>>> Seeker::seekUnits(const BlockMap& map, uint64
 Task<Outcome<kj::Maybe<uint64_t>>> Seeker::seekRows(kj::Own<File> file, uint64_t offset, bool data,
                                                     bool* passesHole) {
   // Of a file that is not held here, or has more rows than are known here.
+  auto suspensions = file->lease().suspensions();
   auto err = co_await flusher_.publish(kj::addRef(*file));
+  if (file->lease().suspensions() != suspensions)  // S8
+    co_return co_await seekOnce(kj::mv(file), offset, data, passesHole);
   if (err != Errno::OK) co_return err;
   if (file->blockBytes() == 0) {
     auto attr = co_await metadata_.getattr(file->ino());

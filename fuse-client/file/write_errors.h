@@ -17,11 +17,7 @@ class WriteErrors {
   void record(Errno err, const std::set<FileHandle>& open) {
     for (auto handle : open) ofHandles_[handle] = err;
     ofFile_ = err;
-    reported_ = isOfCrash_ = hasFailedMountSync_ = false;
-  }
-  void recordCrash() {
-    record(Errno::IO, {});
-    isOfCrash_ = true;
+    reported_ = hasFailedMountSync_ = false;
   }
   void fence(const std::set<FileHandle>& open) {
     // Nothing is lost, but these must not go on writing.
@@ -34,17 +30,13 @@ class WriteErrors {
   }
   bool any() const { return ofFile_ != Errno::OK || !ofHandles_.empty(); }
   bool anyOfHandles() const { return !ofHandles_.empty(); }
-  bool failsReads() const { return failsReads_; }                        // U10
-  bool isOfCrash() const { return isOfCrash_ && ofFile_ != Errno::OK; }  // U7
-  bool isDue() const { return unreported() || isOfCrash(); }
   bool isDueToMount() const {
-    return !ofHandles_.empty() || isOfCrash() || (ofFile_ != Errno::OK && !hasFailedMountSync_);
+    return !ofHandles_.empty() || (ofFile_ != Errno::OK && !hasFailedMountSync_);
   }
   bool unreported() const { return ofFile_ != Errno::OK && !reported_; }
 
   Errno report(FileHandle handle = 0) {
     // For other calls than fsync: the handle's own error, or one that nobody has heard of and no handle has.
-    if (isOfCrash() && handle != 0) return of(handle);  // it was opened later, and has lost nothing
     auto err = ofHandles_.empty() && !reported_ ? ofFile_ : of(handle);
     reported_ |= err != Errno::OK;
     return err;
@@ -53,37 +45,29 @@ class WriteErrors {
     // Handle 0 speaks for the file: it reports the errors of all handles, and leaves them.
     auto own = handle == 0 && !ofHandles_.empty() ? ofHandles_.begin()->second : of(handle);
     ofHandles_.erase(handle);
-    failsReads_ = false;
     auto shared = std::exchange(ofFile_, Errno::OK);
     return own != Errno::OK ? own : shared;
   }
   Errno takeForMount(bool isFsync) {
     // For an fsync of the root, or an unmount. The error stays for the file's own fsync.
-    if (isOfCrash()) {
-      auto err = report();  // perhaps to a close already, which programs often ignore
-      return isFsync && !std::exchange(hasFailedMountSync_, true) ? ofFile_ : err;
-    }
     if (!(isFsync ? isDueToMount() : unreported())) return Errno::OK;
     reported_ = hasFailedMountSync_ = true;
     return ofHandles_.empty() ? ofFile_ : ofHandles_.begin()->second;
   }
   Errno reportForName() {
     // Before a link or rename (O3). Whoever else has heard of the error may be another program.
-    reported_ |= !isOfCrash();
+    reported_ = true;
     return ofFile_;
   }
   void released(FileHandle handle) { ofHandles_.erase(handle); }
   void discarded() {
     // The contents, by a truncation to 0 or a removal.
     ofFile_ = Errno::OK;
-    failsReads_ = false;
   }
 
   void save(schema::ClientState::File::Builder to) const {
     to.setError(ofFile_);
     to.setErrorWasReported(reported_);
-    to.setErrorIsOfCrash(isOfCrash_);
-    to.setErrorFailsReads(failsReads_);
     to.setErrorHasFailedMountSync(hasFailedMountSync_);
     fillList(to.initHandleErrors(ofHandles_.size()), ofHandles_, [](auto saved, auto& entry) {
       saved.setHandle(entry.first);
@@ -93,8 +77,6 @@ class WriteErrors {
   void restore(schema::ClientState::File::Reader from) {
     ofFile_ = from.getError();
     reported_ = from.getErrorWasReported();
-    isOfCrash_ = from.getErrorIsOfCrash();
-    failsReads_ = from.getErrorFailsReads();
     hasFailedMountSync_ = from.getErrorHasFailedMountSync();
     for (auto saved : from.getHandleErrors()) ofHandles_[saved.getHandle()] = saved.getError();
   }
@@ -103,8 +85,6 @@ class WriteErrors {
   std::map<FileHandle, Errno> ofHandles_;
   Errno ofFile_ = Errno::OK;  // for the next fsync through any handle
   bool reported_ = false;
-  bool isOfCrash_ = false;
-  bool failsReads_ = false;
   bool hasFailedMountSync_ = false;  // the file's error does so once
 };
 

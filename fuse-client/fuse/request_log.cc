@@ -2,6 +2,7 @@
 
 #include "fuse-client/fuse/newer_requests.h"
 
+#include <fcntl.h>
 #include <linux/fuse.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -30,6 +31,16 @@ bool isRepeatable(uint32_t opcode) {
       FUSE_GETLK,   FUSE_SETLK,   FUSE_SETLKW,   FUSE_GETXATTR, FUSE_LISTXATTR,   FUSE_LSEEK,
       FUSE_ACCESS,  FUSE_IOCTL,   FUSE_POLL,     FUSE_SYNCFS,   FUSE_DESTROY};
   return opcodes.contains(opcode);
+}
+
+void noteWrite(uint64_t node, const fuse_write_in& write, Unanswered& to) {
+  // The request fails, but no program waits for the write-back of pages. And for a later part of a
+  // split write the kernel returns a short count, so a program would append those bytes again.
+  if ((write.write_flags & FUSE_WRITE_CACHE) != 0) {
+    to.written.insert(node);
+  } else if ((write.flags & O_APPEND) != 0) {
+    to.appending.insert(write.fh);
+  }
 }
 
 bool kernelWaitsFor(int device, uint64_t unique) {
@@ -84,16 +95,14 @@ Unanswered recoverRequests(kj::AutoCloseFd log, int device, schema::FuseState::B
   SharedMemory memory(kj::mv(log));
   std::map<uint64_t, kj::Array<kj::byte>> held, interrupted;  // in the order of arrival
   Unanswered unanswered;
-  auto& written = unanswered.written;
   for (size_t at = 0; at + kLoggedRequestBytes <= memory.size(); at += kLoggedRequestBytes) {
     auto slot = kj::heapArray<kj::byte>(memory.data() + at, kLoggedRequestBytes);
     translateNewer(slot);
     auto& head = loggedHeader(slot.begin());
     if (head.len == 0 || !getsReply(head.opcode) || !kernelWaitsFor(device, head.unique)) continue;
     unanswered.requests.insert(head.unique);
-    if (head.opcode == FUSE_WRITE || head.opcode == FUSE_FALLOCATE) written.insert(head.nodeid);
-    if (head.opcode == FUSE_COPY_FILE_RANGE)
-      written.insert(reinterpret_cast<fuse_copy_file_range_in*>(&head + 1)->nodeid_out);
+    if (head.opcode == FUSE_WRITE)
+      noteWrite(head.nodeid, *reinterpret_cast<fuse_write_in*>(&head + 1), unanswered);
     if (isRepeatable(head.opcode) && head.len <= slot.size()) {
       held[head.unique] = kj::heapArray<kj::byte>(slot.begin(), head.len);
     } else {

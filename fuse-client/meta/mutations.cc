@@ -198,10 +198,10 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
     }
     if (err == Errno::OK) {
       change->answered(command.asReader(), answer);
-      if (answer.getIndex() != 0 && answer.getOutcome().getErr() == Errno::OK)
-        oplog_.noteUnsynced(answer.getIndex(), command, InodeId(answer.getOutcome().getIno()));
       takeGrant(answer, fulfiller->isWaiting());
       question.answered(answer);
+      if (answer.getIndex() != 0 && answer.getOutcome().getErr() == Errno::OK)
+        oplog_.noteUnsynced(kj::mv(message), answer);
       Applied applied;
       applied.err = answer.getOutcome().getErr();
       applied.era = era;

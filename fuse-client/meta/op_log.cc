@@ -26,6 +26,7 @@ struct OpLog::Entry {
   kj::Own<MetadataCache::Change> change;
   size_t bytes = 0;
   uint64_t atMs = 0;
+  bool hasSucceeded = false;
 };
 
 OpLog::OpLog(Session& session, MetadataCache& cache, kj::TaskSet& tasks)
@@ -186,7 +187,9 @@ Task<void> OpLog::sendSome() {
   auto tried = co_await attempt(kj::mv(asked));
   lastRoundMs_ = session_.clock().bootMs() - sentMs;
   if (era != session_.era()) co_return;
+  uint64_t index = 0;
   KJ_IF_MAYBE(answer, tried.value) {
+    index = answer->getIndex();
     batchMax_ = answer->getBatchMax();
     cache_.changed(answer->getCount());
     if (!answer->getKeep()) cache_.invalidateAll();
@@ -196,7 +199,8 @@ Task<void> OpLog::sendSome() {
     if (worst != Errno::OK) refused(count, nameOf(worst));
     for (uint32_t i = 0; i < count; ++i) {
       auto err = i < outcomes.size() ? outcomes[i] : answer->getErr();
-      takeOutcome(queue_[i]->logged, err, answer->getIndex());
+      takeOutcome(queue_[i]->logged, err, index);
+      queue_[i]->hasSucceeded = err == Errno::OK;
     }
     auto replies = answer->getPublished();
     if (replies.size() != 0 && replies.size() == commits.size()) {
@@ -210,7 +214,7 @@ Task<void> OpLog::sendSome() {
     refused(count, failure->getDescription());
     for (size_t i = 0; i < count; ++i) markLost(queue_[i]->logged);
   }
-  answered(count);
+  answered(count, index);
 }
 
 void OpLog::takeOutcome(LoggedCommand& logged, Errno err, uint64_t index) {
@@ -249,12 +253,17 @@ void OpLog::refused(size_t count, kj::StringPtr why) {
   cache_.invalidateAll();
 }
 
-void OpLog::answered(size_t count) {
+void OpLog::answered(size_t count, uint64_t index) {
+  // A successor must find each command in one of the two places, or in both.
+  for (size_t i = 0; i < count; ++i) {
+    auto& one = *queue_[i];
+    linked_.erase(keyOfLink(one.logged.root().getDo()));
+    if (one.hasSucceeded && index != 0) keepAnswered(index, kj::mv(one.logged.command));
+  }
   forgetRecords(count);
   for (size_t i = 0; i < count; ++i) {
     auto& one = *queue_.front();
     if (one.logged.made && --made_[one.logged.made] == 0) made_.erase(one.logged.made);
-    linked_.erase(keyOfLink(one.logged.root().getDo()));
     bytes_ -= one.bytes;
     queue_.pop_front();
   }
@@ -264,9 +273,48 @@ void OpLog::answered(size_t count) {
 
 // --- durability ---
 
-void OpLog::noteUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject) {
-  addUnsynced(index, command, subject);
+void OpLog::noteUnsynced(kj::Own<capnp::MallocMessageBuilder> message,
+                         schema::Session::ApplyResults::Reader answer) {
+  auto command = message->getRoot<schema::Command>();
+  auto subject = answer.getOutcome().getIno();
+  addUnsynced(answer.getIndex(), command, InodeId(subject));
   record();
+  command.disownPrecondition();
+  // What the name server has chosen must be the same if the command is repeated.
+  if (command.getDo().isCreate()) command.getDo().getCreate().setIno(subject);
+  auto changed = answer.hasAttr() ? answer.getAttr() : answer.getParent();
+  toWire(changed.hasCtime() ? fromWire(changed.getCtime()) : session_.clock().wallTime(),
+         command.initTime());
+  keepAnswered(answer.getIndex(), kj::mv(message));
+}
+
+void OpLog::keepAnswered(uint64_t index, kj::Own<capnp::MallocMessageBuilder> command) {
+  auto what = command->getRoot<schema::Command>().asReader().getDo();
+  if (session_.leader().syncsEverything || traitsOf(what).changed().empty()) return;
+  auto at = session_.term();
+  at.index = index;
+  answered_.add(at, kj::mv(command));
+}
+
+void OpLog::confirmSynced(const Moment& upTo) {
+  bool hadAny = unsynced_.size() != 0;
+  markSynced(upTo);
+  if (hadAny) record();
+}
+
+void OpLog::markSynced(const Moment& upTo) {
+  unsynced_.confirm(upTo);
+  answered_.confirm(upTo);
+}
+
+kj::Promise<void> OpLog::sendUnsyncedAgain(schema::Session::Client server) {
+  if (!answered_.awaitRepeat(session_.term())) {
+    answered_.dropInherited();
+    return kj::READY_NOW;
+  }
+  // confirm() finds out about the rest, and reports what is lost (Y14).
+  kj::Promise<Moment> sent = answered_.sendAgain(session_.env(), kj::mv(server));
+  return sent.then([this](Moment durable) { confirmSynced(durable); });
 }
 
 void OpLog::addUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject) {
@@ -290,7 +338,7 @@ Task<Errno> OpLog::durable() {
   if (!empty()) co_await caughtUp();
   auto spans = unsynced_.spans();
   if (session_.leader().syncsEverything && !inDoubt()) {
-    for (auto& span : spans) unsynced_.confirm(span.last);
+    for (auto& span : spans) markSynced(span.last);
     if (!spans.empty()) record();
     co_return Errno::OK;
   }
@@ -315,7 +363,8 @@ Task<Errno> OpLog::askSync(Moment made) {
 Task<Errno> OpLog::confirm(UnsyncedChanges::Span span) {
   auto err = co_await askSync(span.last);
   KJ_DEFER(record());
-  if (err == Errno::OK) unsynced_.confirm(span.last);
+  if (!unsynced_.hasTerm(span.last)) co_return Errno::OK;  // Its commands were repeated meanwhile.
+  if (err == Errno::OK) markSynced(span.last);
   if (err != Errno::IO) co_return err;
   // The log has lost its tail. A binary search finds where, so that no other change is reported.
   auto kept = span.last;
@@ -352,6 +401,7 @@ void OpLog::addClaims(Claims& claims) const {
 }
 
 void OpLog::sessionEnded(kj::Maybe<Replay> replay) {
+  answered_.clear();
   if (!inherited_.empty()) return;  // finishInherited() replays them
   if (!queue_.empty() && replay != nullptr) {
     std::vector<LoggedCommand> commands;
@@ -455,6 +505,7 @@ Task<void> OpLog::finishInherited(Replay replay) {
 void OpLog::recordIn(Recorder recorder) {
   recorder_ = recorder;
   unsynced_.recordIn(recorder);
+  answered_.recordIn(recorder);
 }
 
 void OpLog::save(schema::ClientState::Builder to) const {
@@ -464,6 +515,7 @@ void OpLog::save(schema::ClientState::Builder to) const {
 
 void OpLog::restore(schema::ClientState::Reader from) {
   unsynced_.restore(from);
+  answered_.restore(from.getCrash());
   hasUnreportedLoss_ = from.getHasLostMetadata();
   for (auto saved : from.getCrash().getCommands())
     record(inherited_.emplace_back(LoggedCommand::restore(saved)));

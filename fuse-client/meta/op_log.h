@@ -11,6 +11,7 @@
 //   5. The name server may change a command's time (A22) only in a batch that is the whole queue. A command that stayed behind would
 //      expect versions that never came about, and its replay would be dropped.
 
+#include "fuse-client/meta/answered_commands.h"
 #include "fuse-client/meta/logged_command.h"
 #include "fuse-client/meta/metadata_cache.h"
 #include "fuse-client/meta/shared_response.h"
@@ -58,8 +59,12 @@ class OpLog {
       schema::Command::Do::Reader what) const;  // it removes, moves or replaces such a name
   uint64_t oldestMs() const;  // bootMs of the first queued command; now if there is none
 
-  void noteUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject);
-  // It is in the name server's log, and not on its disk yet. subject: what it has created, moved or removed, if anything.
+  void noteUnsynced(kj::Own<capnp::MallocMessageBuilder> command,
+                    schema::Session::ApplyResults::Reader answer);
+  // The command has succeeded. It is in the name server's log, and not on its disk yet.
+  void confirmSynced(const Moment& upTo);  // A renewal has said so.
+  kj::Promise<void> sendUnsyncedAgain(schema::Session::Client server);
+  // After an attach and before the claims, it repeats what an earlier leader may have lost (Y9).
   Task<Errno> durable();
   // All metadata that anybody has seen by now is on disk, except for lost changes, which are known by then.
   bool allDurable() const { return empty() && unsynced_.size() == 0; }
@@ -106,13 +111,15 @@ class OpLog {
   Commits takeCommits(schema::Session::ApplyInOrderParams::Builder to);
   void endCommits(const Commits& sent);
   void addUnsynced(uint64_t index, schema::Command::Reader command, InodeId subject);
+  void keepAnswered(uint64_t index, kj::Own<capnp::MallocMessageBuilder> command);
   void takeOutcome(LoggedCommand& logged, Errno err, uint64_t index);
+  void markSynced(const Moment& upTo);
   void markLost(LoggedCommand& logged);
   void countLoss();
   void refused(size_t count, kj::StringPtr why);
   Task<Errno> askSync(Moment made);
   Task<Errno> confirm(UnsyncedChanges::Span span);
-  void answered(size_t count);  // the oldest ones
+  void answered(size_t count, uint64_t index);  // the oldest ones, at that log position
   Task<void> runReplay(Replay replay, std::vector<LoggedCommand> commands);
   void endReplay(const ReplayResult& result);
   Task<void> finishInherited(Replay replay);
@@ -143,6 +150,7 @@ class OpLog {
   bool hasUnreportedLoss_ = false;
   uint64_t contradicted_ = 0;
   UnsyncedChanges unsynced_;
+  AnsweredCommands answered_;
   bool syncsInBackground_ = false;
   Recorder recorder_;
   std::vector<LoggedCommand> inherited_;  // they count in `added_`; the queue is empty meanwhile

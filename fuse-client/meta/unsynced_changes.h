@@ -35,6 +35,7 @@ class UnsyncedChanges {
   void add(const Moment& at, InodeId ino);
   size_t size() const;
   bool anyOutside(const Moment& term) const;
+  bool hasTerm(const Moment& term) const { return terms_.contains(term.term); }
   std::vector<Span> spans() const;
   Moment oldestSpanEnd() const;  // empty if there is none
   void confirm(const Moment& upTo);

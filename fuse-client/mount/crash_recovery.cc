@@ -17,6 +17,7 @@ namespace {
 struct RecoveryFd {
   enum : size_t {
     TABLE = SupervisedFd::FIRST_PRIVATE,
+    JOURNAL,
     REQUESTS,
     STORE_SOURCES,
     DEVICE,
@@ -53,9 +54,11 @@ void fuseStateAfterCrash(const RecoveryRecords& records, schema::FuseState::Buil
 
 }  // namespace
 
-CrashRecovery::CrashRecovery(kj::UnixEventPort& port, kj::AutoCloseFd supervisor)
+CrashRecovery::CrashRecovery(kj::UnixEventPort& port, kj::AutoCloseFd supervisor,
+                             kj::AutoCloseFd journal)
     : supervisor_(kj::mv(supervisor)),
-      observer_(port, supervisor_, kj::UnixEventPort::FdObserver::OBSERVE_READ) {}
+      observer_(port, supervisor_, kj::UnixEventPort::FdObserver::OBSERVE_READ),
+      table_(kj::mv(journal)) {}
 
 void CrashRecovery::arm(const MountOptions& options, const FuseChannel& channel, InodeId root,
                         int guardPage, int storeSources, const Libraries& libraries) {
@@ -75,8 +78,9 @@ void CrashRecovery::arm(const MountOptions& options, const FuseChannel& channel,
   }
   if (abort_ == nullptr) abort_ = openForSupervisor("/dev/null", O_WRONLY);
   guardPage_ = copyOfDescriptor(guardPage);
-  std::vector<int> set{threadStat_, abort_,         guardPage_,   program,
-                       table_.fd(), requests_.fd(), storeSources, state.getFuse().getDeviceFd()};
+  std::vector<int> set{threadStat_,    abort_,       guardPage_,
+                       program,        table_.fd(),  table_.journal().fd(),
+                       requests_.fd(), storeSources, state.getFuse().getDeviceFd()};
   if (options.embeddedLock >= 0) set.push_back(options.embeddedLock);
   set.insert(set.end(), libraries.begin(), libraries.end());
   // A supervisor that lives must not be left with an outdated set.
@@ -137,6 +141,7 @@ CrashedMount::CrashedMount(WorkerRestart restart) {
 
   to.getFuse().setDeviceFd(outgoing.pass(fds[RecoveryFd::DEVICE].release()));
   to.getOptions().setEmbeddedLockFd(outgoing.pass(fds[RecoveryFd::EMBEDDED_LOCK].release()));
+  to.setJournalFd(outgoing.pass(fds[RecoveryFd::JOURNAL].release()));
   to.setGuardPageFd(outgoing.pass(fds[SupervisedFd::GUARD_PAGE].release()));
   to.setSupervisorFd(outgoing.pass(restart.socket.release()));
   for (auto& library : restart.libraries) outgoing.pass(library.release());
@@ -153,7 +158,7 @@ void requireConnected(int device) {
 void logLosses(const CrashLosses& losses, const std::string& mountpoint) {
   for (auto& below : losses.writes) {
     auto file = mountpoint + below;
-    KJ_LOG(ERROR, "unsynced writes were lost in a crash", file);
+    KJ_LOG(ERROR, "stores into a mapping were lost in a crash", file);
   }
   for (auto& below : losses.locks) {
     auto file = mountpoint + below;

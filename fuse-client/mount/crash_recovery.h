@@ -15,7 +15,8 @@ namespace dfs {
 
 class CrashRecovery {
  public:
-  CrashRecovery(kj::UnixEventPort& port, kj::AutoCloseFd supervisor);
+  CrashRecovery(kj::UnixEventPort& port, kj::AutoCloseFd supervisor, kj::AutoCloseFd journal);
+  // `journal` is the JournalMemory of a crashed predecessor, if there is one.
   KJ_DISALLOW_COPY(CrashRecovery);
 
   int supervisor() const { return supervisor_; }

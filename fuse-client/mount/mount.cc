@@ -149,7 +149,8 @@ Mount::Mount(kj::AsyncIoContext& io, Env& env, const MountOptions& options,
   ops_.setMaxRead(options.maxRead());
   ops_.setSelinux(maySelinuxBeOn());
   if (options.supervisor < 0) return;
-  recovery_ = kj::heap<CrashRecovery>(io.unixEventPort, copyOfDescriptor(options.supervisor));
+  recovery_ = kj::heap<CrashRecovery>(io.unixEventPort, copyOfDescriptor(options.supervisor),
+                                      copyOfDescriptor(options.inheritedJournal));
   vfs_->transfer().recordIn(recovery_->recorder());
   channel_.logIn(recovery_->requests());
 }

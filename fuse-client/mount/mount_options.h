@@ -41,6 +41,7 @@ struct MountOptions {
   std::string embeddedData;
   int embeddedLock = -1;  // EmbeddedCluster::user
   int supervisor = -1;    // the socket of forkWorker()
+  int inheritedJournal = -1;  // the JournalMemory of a crashed predecessor
 
   bool notifies() const { return findsWatches || !notifyDirectories.empty(); }
   uint32_t maxRead() const;  // of fuseOptions; 0: none

@@ -16,7 +16,7 @@ void noteLinks(FileTable& files, const Applied& applied) {
   KJ_IF_MAYBE(response, applied.response) {
     KJ_IF_MAYBE(file, files.find(InodeId(response->getAttr().getIno()))) {
       file->setLinks(response->getAttr().getNlink());
-      files.recordRisk(*file);
+      files.record(*file);
     }
   }
 }

@@ -49,7 +49,6 @@ std::vector<InodeId> InodeRefs::stillUsed(const std::vector<InodeId>& inos) {
       bool working = file->isOpen() || file->lease().busy() || file->recovering() ||
                      !file->publishing().idle() || !file->io().idle();
       mine = mine || working;
-      if (!mine && file->errors().isOfCrash()) file->setLinks(0);
       // Removed, closed and forgotten: the lease alone would keep its space. Nobody can ask for what was not published; the
       // name server takes the lease with this answer.
       if (!mine && file->held()) {

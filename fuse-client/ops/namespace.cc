@@ -111,14 +111,8 @@ Task<Outcome<Attr>> Namespace::flushAndLink(InodeId ino, InodeId parent, std::st
                                             Caller caller) {
   auto found = files_.find(ino);
   if (found != nullptr) {
-    bool hasFailedHandle = files_.hasFailedHandle(*found);
     auto err = co_await flusher_.publishForName(kj::addRef(*found));
     if (err != Errno::OK) co_return err;
-    if (hasFailedHandle) {
-      // Of a file without a name, only the handles know that a crash has cost it writes (U7).
-      auto attr = co_await attributes_.get(ino, AttrPurpose::OWN);
-      if (!attr.ok() || attr->nlink == 0) co_return Errno::IO;
-    }
   }
   auto made =
       co_await addEntry(kj::mv(caller), [ino, parent, name](schema::Command::Builder command) {

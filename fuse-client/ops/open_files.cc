@@ -65,11 +65,6 @@ Task<Outcome<Vfs::Opened>> OpenFiles::openInKernel(InodeId ino, int flags, Calle
     if (!attr.ok()) co_return attr.err();
     opened.keepCache = !kernel.cache().stale;
   }
-  if (file->errors().isOfCrash()) {
-    auto attr = co_await attributes_.get(ino, AttrPurpose::OWN);
-    if (auto* handle = files_.findHandle(opened.handle))
-      handle->isOwners = caller.uid == 0 || (attr.ok() && attr->uid == caller.uid);
-  }
   // That somebody reads the kernel's pages is seen by its question alone.
   if (accesses_.due(ino)) co_await kernel_.invalidateFile(ino);
   isReturned = true;

@@ -14,9 +14,7 @@ ReadCalls::ReadCalls(Session& session, FileTable& files, Reader& reader, Seeker&
       openFiles_(openFiles) {}
 
 kj::Promise<Outcome<Attr>> ReadCalls::getattrToRead(InodeId ino, FileHandle handle, int32_t tid) {
-  auto* file = files_.findActive(ino);
-  if (files_.hasFailed(handle) || (file != nullptr && file->errors().failsReads()))
-    return Outcome<Attr>(Errno::IO);
+  if (files_.hasFailed(handle)) return Outcome<Attr>(Errno::IO);
   kj::Promise<Outcome<Attr>> asked = attributes_.get(ino, AttrPurpose::READ, tid);
   return asked.then([this, handle](Outcome<Attr>&& attr) {
     auto open = openFiles_.resolve(handle);
@@ -30,7 +28,7 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> ReadCalls::read(FileHandle handle, uin
   using Result = Outcome<kj::Array<kj::byte>>;
   auto open = openFiles_.resolve(handle);
   if (!open.ok()) return Result(open.err());
-  if (open->lostLocks || open->file.errors().failsReads()) return Result(Errno::IO);
+  if (open->lostLocks) return Result(Errno::IO);
   openFiles_.noteRead(*open);
   if ((open->flags & O_DIRECT) != 0) files_.recentWrites().forget(open->file.ino());
   bytes = kj::min(bytes, kReadBytesMax);
@@ -44,7 +42,7 @@ kj::Promise<Outcome<kj::Array<kj::byte>>> ReadCalls::read(FileHandle handle, uin
   return work.then([this, old = open->outlivedSession, lockEra = open->lockEra, losses, era,
                     file = kj::addRef(open->file)](Result&& result) mutable -> Result {
     if (lockEra != 0 && lockEra != session_.era()) return Errno::IO;  // not under the lock any more
-    // S3: the session has taken writes along. After a loss at the stores it has read what is left (Y13).
+    // S3: the session has taken writes along.
     if (losses != file->losses() && era != session_.era()) return Errno::IO;
     // S3: a removed file that only the session that ended had held.
     if (old && result.err() == Errno::STALE) return Errno::IO;

@@ -27,27 +27,32 @@ Task<void> RecoveredCopies::keep(const UnsavedFile& unsaved) {
   if (now.ok()) original = now->first;
   partial_ = false;
   Outcome<std::string> saved = Errno::IO;
-  for (uint64_t era = 0; !saved.ok() && era != session_.era();) {
-    era = session_.era();
-    saved = co_await save(unsaved, original, last.path == path);
+  auto recipients = recipientsOf(unsaved, original, last.path == path);
+  for (const auto& recipient : recipients) {
+    for (uint64_t era = 0; !saved.ok() && era != session_.era();) {
+      era = session_.era();
+      saved = co_await save(unsaved, recipient);
+    }
   }
   if (!saved.ok()) {
     KJ_LOG(WARNING, "the cluster takes no recovered copy", path.c_str(), nameOf(saved.err()));
-    saved = co_await saveLocally(unsaved, true);
+    // The writer uses this machine, whereas the owner may not. But the copy should be whole.
+    const auto& recipient = recipients.back().getsOlder ? recipients.back() : recipients.front();
+    saved = co_await saveLocally(unsaved, recipient.elsewhere.to.uid, true);
   }
   logResult(path, kj::mv(saved));
 }
 
 Task<void> RecoveredCopies::keepLocally(const UnsavedFile& unsaved) {
-  auto saved = co_await saveLocally(unsaved, false);
+  auto saved = co_await saveLocally(unsaved, unsaved.owner.uid, false);
   logResult(unsaved.name.name, kj::mv(saved));
 }
 
-Task<Outcome<std::string>> RecoveredCopies::saveLocally(const UnsavedFile& unsaved,
+Task<Outcome<std::string>> RecoveredCopies::saveLocally(const UnsavedFile& unsaved, uint32_t uid,
                                                         bool withOlder) {
   if (local_ == nullptr) co_return Errno::NOT_SUP;
   auto name = recoveredName(unsaved.name.name, unsaved.ino, session_.clock().wallTime());
-  auto made = co_await local_->create(name, unsaved.owner.uid);
+  auto made = co_await local_->create(name, uid);
   if (!made.ok()) co_return made.err();
   bool partial = false;
   auto err = co_await copyWriter_.fillLocal(unsaved, *made->file, withOlder, partial);
@@ -67,28 +72,42 @@ void RecoveredCopies::logResult(const std::string& path, Outcome<std::string> sa
   KJ_LOG(ERROR, "unsynced writes could not be committed", where);
 }
 
-Task<Outcome<std::string>> RecoveredCopies::save(const UnsavedFile& unsaved,
-                                                 kj::Maybe<Attr> original, bool samePlace) {
+std::vector<RecoveredCopies::Recipient> RecoveredCopies::recipientsOf(const UnsavedFile& unsaved,
+                                                                      kj::Maybe<Attr> original,
+                                                                      bool samePlace) {
   SetAttr rights;
   rights.uid = rights.gid = rights.mode = true;
   rights.to.uid = unsaved.owner.uid;
   rights.to.gid = unsaved.owner.gid;
   rights.to.mode = 0600;
   auto beside = rights;
+  bool isPublic = false;
   KJ_IF_MAYBE(now, original) {
     bool sameRules = samePlace && now->uid == unsaved.owner.uid && now->gid == unsaved.owner.gid &&
                      !now->xattrs && !unsaved.mayHaveAcl;
     if (sameRules) beside.to.mode |= unsaved.owner.mode & now->mode & 0066;
     rights.to.uid = beside.to.uid = now->uid;
+    isPublic = (beside.to.mode & 0044) == 0044;
   }
+  std::vector<Recipient> all{{beside, rights}};
+  if (auto author = unsaved.contents.soleAuthor(); author && author->uid != rights.to.uid) {
+    rights.to.uid = author->uid;
+    rights.to.gid = author->gid;
+    all.push_back({rights, rights, isPublic});
+  }
+  return all;
+}
+
+Task<Outcome<std::string>> RecoveredCopies::save(const UnsavedFile& unsaved, Recipient recipient) {
   auto era = session_.era();
   if (unsaved.name.directory) {
-    auto saved = co_await saveIn(unsaved, unsaved.name.directory, beside);
+    auto saved =
+        co_await saveIn(unsaved, unsaved.name.directory, recipient.beside, recipient.getsOlder);
     if (saved.ok() || era != session_.era()) co_return kj::mv(saved);
   }
-  auto directory = co_await fallbackDirectory(unsaved.ino, rights);
+  auto directory = co_await fallbackDirectory(unsaved.ino, recipient.elsewhere);
   if (!directory.ok()) co_return directory.err();
-  auto saved = co_await saveIn(unsaved, *directory, rights);
+  auto saved = co_await saveIn(unsaved, *directory, recipient.elsewhere, recipient.getsOlder);
   refs_.forget(*directory, 1);
   co_return kj::mv(saved);
 }
@@ -111,7 +130,7 @@ Task<Outcome<InodeId>> RecoveredCopies::fallbackDirectory(InodeId file, SetAttr 
 }
 
 Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, InodeId directory,
-                                                   SetAttr rights) {
+                                                   SetAttr rights, bool withOlder) {
   Caller maker{.acknowledged = true};
   if (auto& restrictions = session_.restrictions();
       restrictions.fixedUser || restrictions.rootSquash) {
@@ -126,7 +145,7 @@ Task<Outcome<std::string>> RecoveredCopies::saveIn(const UnsavedFile& unsaved, I
   auto ino = made->attr.ino;
   auto handle = made->opened.handle;
   auto name = recoveredName(unsaved.name.name, unsaved.ino, session_.clock().wallTime());
-  auto err = co_await copyWriter_.fill(unsaved, *made, rights, maker, name, partial_);
+  auto err = co_await copyWriter_.fill(unsaved, *made, rights, maker, withOlder, name, partial_);
   if (err == Errno::OK) {
     auto linked = co_await namespace_.link(ino, directory, name, maker);
     err = linked.err();

@@ -6,6 +6,8 @@
 //   1. The copy has no name until it is complete and has its final owner and mode.
 //   2. It belongs to the original's owner. Others get access only while the original is still in the same place, without an ACL, and
 //      only what they had both when it was written and now.
+//   3. Where the cluster refuses that, as under root squash, it is private to the one user who has made the writes. It then has the
+//      older contents only if every user could read them.
 
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/ops/file_creator.h"
@@ -34,11 +36,19 @@ class RecoveredCopies {
                                                        // `unsaved` outlives these tasks.
 
  private:
-  Task<Outcome<std::string>> save(const UnsavedFile& unsaved, kj::Maybe<Attr> original,
-                                  bool samePlace);
-  // The copy's path. `original`: as it is now.
-  Task<Outcome<std::string>> saveIn(const UnsavedFile& unsaved, InodeId directory, SetAttr rights);
-  Task<Outcome<std::string>> saveLocally(const UnsavedFile& unsaved, bool withOlder);
+  struct Recipient {
+    SetAttr beside, elsewhere;  // The copy's owner and mode in the original's directory, or not.
+    bool getsOlder = true;      // The copy may have the file's older contents.
+  };
+  static std::vector<Recipient> recipientsOf(const UnsavedFile& unsaved, kj::Maybe<Attr> original,
+                                             bool samePlace);
+  // They are in the order of preference. `original` is the file as it is now.
+
+  // These return the copy's path.
+  Task<Outcome<std::string>> save(const UnsavedFile& unsaved, Recipient recipient);
+  Task<Outcome<std::string>> saveIn(const UnsavedFile& unsaved, InodeId directory, SetAttr rights,
+                                    bool withOlder);
+  Task<Outcome<std::string>> saveLocally(const UnsavedFile& unsaved, uint32_t uid, bool withOlder);
   void logResult(const std::string& path, Outcome<std::string> saved) const;
   Task<Outcome<InodeId>> fallbackDirectory(InodeId file, SetAttr rights);  // counts a lookup
 

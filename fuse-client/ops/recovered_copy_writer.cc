@@ -17,7 +17,7 @@ bool isScattered(const Contents& contents) {
   std::map<uint64_t, uint64_t> ends;
   for (size_t at = 0; at < contents.journal().size();) {
     auto change = contents.journal().read(at);
-    if (change.kind != FileChange::Kind::WRITE || change.bytes == 0) continue;
+    if (!change.hasData() || change.bytes == 0) continue;
     auto from = change.offset % blockBytes, last = change.offset + change.bytes - 1;
     holes += from - kj::min(from, ends[change.offset / blockBytes]);
     ends[last / blockBytes] = kj::max(ends[last / blockBytes], last % blockBytes + 1);
@@ -37,7 +37,8 @@ RecoveredCopyWriter::RecoveredCopyWriter(Clock& clock, StoreReader& storage,
     : clock_(clock), storage_(storage), setter_(setter), xattrs_(xattrs), writes_(writes) {}
 
 Task<Errno> RecoveredCopyWriter::fill(const UnsavedFile& unsaved, Vfs::Created copy, SetAttr rights,
-                                      Caller maker, std::string& name, bool& partial) {
+                                      Caller maker, bool withOlder, std::string& name,
+                                      bool& partial) {
   auto ino = copy.attr.ino;
   auto handle = copy.opened.handle;
   rights.size = true;
@@ -50,7 +51,8 @@ Task<Errno> RecoveredCopyWriter::fill(const UnsavedFile& unsaved, Vfs::Created c
     auto set = co_await setter_.setattr(ino, rights, handle, maker);
     err = set.err();
   }
-  if (err == Errno::OK) err = co_await copyPublished(unsaved, Target{handle}, partial);
+  partial = unsaved.contents.publishedSize() != 0;
+  if (err == Errno::OK && withOlder) err = co_await copyPublished(unsaved, Target{handle}, partial);
   if (err == Errno::OK) err = co_await copyJournal(unsaved, Target{handle});
   if (err == Errno::QUOTA) {
     partial = true;
@@ -114,7 +116,7 @@ Task<Errno> RecoveredCopyWriter::copyJournal(const UnsavedFile& unsaved, Target 
   auto err = Errno::OK;
   for (size_t at = 0; at < journal.size() && err == Errno::OK;) {
     auto change = journal.read(at);
-    if (change.kind == FileChange::Kind::WRITE) {
+    if (change.hasData()) {
       err = co_await write(to, change.offset, kj::mv(change.data), how);
     } else if (change.kind == FileChange::Kind::ZERO && to.local != nullptr) {
       err = co_await to.local->punch(change.offset, change.bytes);
@@ -133,7 +135,7 @@ Task<Errno> RecoveredCopyWriter::packJournal(const UnsavedFile& unsaved, Target 
   for (size_t at = 0; at < journal.size() && err == Errno::OK;) {
     auto change = journal.read(at);
     if (change.kind == FileChange::Kind::ALLOCATE || change.bytes == 0) continue;
-    bool hasData = change.kind == FileChange::Kind::WRITE;
+    bool hasData = change.hasData();
     auto line = kj::str(hasData ? "data " : "zero ", change.offset, ' ', change.bytes, '\n');
     err = co_await write(to, 0, kj::heapArray<kj::byte>(line.asBytes()), how);
     if (err == Errno::OK && hasData) err = co_await write(to, 0, kj::mv(change.data), how);

@@ -21,12 +21,13 @@ class RecoveredCopyWriter {
   KJ_DISALLOW_COPY(RecoveredCopyWriter);
 
   Task<Errno> fill(const UnsavedFile& unsaved, Vfs::Created copy, SetAttr rights, Caller maker,
-                   std::string& name, bool& partial);
+                   bool withOlder, std::string& name, bool& partial);
   // Sets owner and mode of the empty `copy`, fills it and syncs it. Over quota it holds a list of the writes
-  // instead, and `name` is changed to say so. partial: older contents are missing. References outlive the task.
+  // instead, and `name` is changed to say so. Without `withOlder` it gets only the unsaved writes. partial: older contents are missing.
+  // References outlive the task.
 
   Task<Errno> fillLocal(const UnsavedFile& unsaved, DiskFile& copy, bool withOlder, bool& partial);
-  // Likewise on this machine's disk. withOlder: the stores can be asked for the older contents.
+  // Likewise on this machine's disk.
 
  private:
   struct Target {

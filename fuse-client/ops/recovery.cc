@@ -9,11 +9,16 @@ bool isAbandoned(const File& file) {
   return file.unlinked() && !file.isOpen();
 }
 
+bool hasWork(const File& file) {
+  return file.dirty() || !file.contents().journal().empty();
+}
+
 }  // namespace
 
 Recovery::Recovery(Session& session, Mutations& mutations, KernelCache& kernel, FileTable& files,
                    Locks& locks, SqliteFence& sqlite, FileLeases& leases, JournalReplay& replay,
-                   RecoveredCopies& copies, kj::TaskSet& tasks, bool recoversWork)
+                   RecoveredCopies& copies, JournalBudget& budget, kj::TaskSet& tasks,
+                   bool recoversWork)
     : session_(session),
       mutations_(mutations),
       kernel_(kernel),
@@ -23,23 +28,36 @@ Recovery::Recovery(Session& session, Mutations& mutations, KernelCache& kernel, 
       leases_(leases),
       replay_(replay),
       copies_(copies),
+      budget_(budget),
       tasks_(tasks),
       recoversWork_(recoversWork) {}
 
 void Recovery::sessionEnded(SessionId session) {
   for (auto file : files_.all()) {
-    kj::Maybe<UnsavedFile> unsaved;
-    if (!recoversWork_) {
-      if (file->dirty()) file->loseData("the session ended before it was synced");
-    } else if (!file->recovering() && (file->dirty() || !file->contents().journal().empty())) {
-      unsaved = takeUnsaved(*file, session);
+    kj::Own<Unsaved> work;
+    if (recoversWork_) {
+      noteMappedOrigin(*file, session);
+      bool isMapped = file->mappedOrigin().get() != nullptr;
+      if (file->recovering()) {
+        // Its replay starts again.
+      } else if (hasWork(*file) || (isMapped && file->held())) {
+        work = kj::refcounted<Unsaved>(takeUnsaved(*file, session));
+      } else if (isMapped) {
+        work = kj::refcounted<Unsaved>(withOnlyPages(*file));
+      }
+    } else if (file->dirty()) {
+      file->loseData("the session ended before it was synced");
     }
     file->lease().sessionEnded(session_.era());
     if (file->held()) files_.dropLease(*file);
     if (file->kernel().cache().present) files_.dropStalePages(*file);
-    KJ_IF_MAYBE(work, unsaved)
-      tasks_.add(recover(kj::addRef(*file), kj::refcounted<Unsaved>(kj::mv(*work))));
+    if (work.get() != nullptr) start(*file, kj::mv(work));
     leases_.wakeWaiters(*file);
+  }
+  for (auto& [ino, work] : recovering_) {
+    work->file.reservation.reset();
+    work->isInherited = false;
+    record(*work);
   }
   files_.outdateSummaries();
   locks_.holders().sessionEnded();
@@ -49,13 +67,53 @@ void Recovery::sessionEnded(SessionId session) {
   }
 }
 
-void Recovery::takeWrites(File& file) {
-  bool hasWork = file.dirty() || !file.contents().journal().empty();
-  if (file.recovering() || !hasWork || isAbandoned(file)) return;  // a replay starts again
-  KJ_LOG(WARNING, "a file's unsynced writes are suspended until its stores are back", file.ino());
-  file.noteSuspended();
-  auto unsaved = takeUnsaved(file, session_.id());
-  tasks_.add(recover(kj::addRef(file), kj::refcounted<Unsaved>(kj::mv(unsaved))));
+void Recovery::takeWrites(File& file, Flusher::Cause cause) {
+  // A replay that is in progress starts again.
+  if (file.recovering() || !hasWork(file)) return;
+  // The trash may keep a removed file, so its writes are repeated unless nobody takes them (G17).
+  if (isAbandoned(file) && (cause != Flusher::Cause::STORES || file.isStuck(session_.pools())))
+    return;
+  if (!recoversWork_) file.loseData("its writes were interrupted before they were synced");
+  KJ_LOG(WARNING, "a file's unsynced writes are interrupted, and will be repeated", file.ino());
+  bool isReserved = cause == Flusher::Cause::STORES;
+  if (isReserved) file.noteSuspended();
+  auto work = kj::refcounted<Unsaved>(takeUnsaved(file, session_.id()));
+  if (isReserved) work->file.reservation = {session_.era(), session_.connection()};
+  start(file, kj::mv(work));
+}
+
+void Recovery::noteMappedOrigin(File& file, SessionId session) {
+  if (file.recovering() && file.mappedOrigin().get() != nullptr) return;  // They are older still.
+  file.mappedOrigin() = nullptr;
+  auto name = nameOf(file).name;
+  // SQLite rebuilds its shared memory from its log (V11).
+  if (!file.mayBeMapped() || name.ends_with("-shm")) return;
+  auto nowMs = session_.clock().bootMs();
+  auto locked = sqlite_.locksProtecting(name, nowMs, nowMs);
+  file.mappedOrigin() =
+      kj::heap(File::MappedOrigin{{{session}, kj::mv(locked)}, file.kernel().cache().version});
+}
+
+UnsavedFile Recovery::withOnlyPages(File& file) {
+  const auto& origin = *file.mappedOrigin();
+  UnsavedFile unsaved{file.ino(), {}, origin.work, nameOf(file), file.ownership(), true};
+  unsaved.contents.map().reset(0, file.blockBytes(), false);
+  unsaved.pagesVersion = origin.version;
+  return unsaved;
+}
+
+void Recovery::keepPages(File& file, FileChange pages) {
+  auto known = recovering_.find(file.ino());
+  bool isNew = known == recovering_.end();
+  auto work = isNew ? kj::refcounted<Unsaved>(withOnlyPages(file)) : kj::addRef(*known->second);
+  auto& locked = work->file.origin.locked;
+  for (auto ino : file.mappedOrigin()->work.locked) {
+    if (std::ranges::count(locked, ino) == 0) locked.push_back(ino);
+  }
+  record(*work);
+  auto& clock = session_.clock();
+  work->pages.add(budget_, kj::mv(pages), {file.ino(), clock.wallTime(), clock.bootMs()});
+  if (isNew) start(file, kj::mv(work));
 }
 
 void Recovery::breakLocks(const FileLock& holder) {
@@ -109,18 +167,21 @@ void Recovery::keepUnfinishedSave(InodeId ino, const EntryName& name, const Work
     auto work = kj::refcounted<Unsaved>(UnsavedFile{ino, {}, origin, {}, {}, true});
     work->needsCopy = true;
     work->file.name = {name.directory, name.name};
-    tasks_.add(recover(files_.get(ino), kj::mv(work)));
+    start(*files_.get(ino), kj::mv(work));
     return;
   }
   recovering_.at(ino)->needsCopy = true;
   recovering_.at(ino)->file.name = {name.directory, name.name};
 }
 
+InodeMap::Name Recovery::nameOf(File& file) {
+  return kernel_.inodes().nameOf(file.ino()).orDefault(file.lastName());
+}
+
 UnsavedFile Recovery::takeUnsaved(File& file, SessionId session) {
   WorkOrigin origin{{session}, {}};
   auto& changes = file.contents().journal();
-  auto name = file.lastName();
-  KJ_IF_MAYBE(known, kernel_.inodes().nameOf(file.ino())) name = *known;
+  auto name = nameOf(file);
   if (!changes.empty())
     origin.locked = sqlite_.locksProtecting(name.name, changes.firstMs(), changes.lastMs());
   return {file.ino(),   file.takeContents(), kj::mv(origin),
@@ -138,33 +199,80 @@ Task<void> Recovery::keepAllLocally() {
     }
   }
   for (auto& one : all) {
+    one->file.contents.journal().append(kj::mv(one->pages));
     if (!one->file.contents.journal().empty()) co_await copies_.keepLocally(one->file);
   }
 }
 
+void Recovery::start(File& file, kj::Own<Unsaved> work) {
+  recovering_[file.ino()] = kj::addRef(*work);
+  const auto& unsaved = work->file;
+  file.beginRecovery(session_.era(),
+                     {unsaved.contents.baseline(), unsaved.owner, unsaved.mayHaveAcl});
+  files_.noteWriting(file);
+  record(*work);
+  files_.record(file);
+  tasks_.add(recover(kj::addRef(file), kj::mv(work)));
+}
+
 Task<void> Recovery::recover(kj::Own<File> file, kj::Own<Unsaved> work) {
-  auto& unsaved = work->file;
-  recovering_[unsaved.ino] = kj::addRef(*work);
-  KJ_DEFER(recovering_.erase(unsaved.ino));
-  file->beginRecovery(session_.era());
-  KJ_DEFER(file->endRecovery());
+  auto end = [&]() {
+    recovering_.erase(file->ino());
+    file->endRecovery();
+    files_.record(*file);
+    recorder_.erase(RecordKind::REPLAY_ORIGIN, file->ino().value);
+  };
+  KJ_DEFER(end());
+  if (file->mappedOrigin().get() != nullptr) co_await awaitDirtyPages(*file);
+  auto& journal = work->file.contents.journal();
+  do {
+    journal.append(kj::mv(work->pages));
+    co_await replayOrKeep(*file, *work);
+    files_.record(*file);  // A successor must find the error if it does not find the writes.
+    journal.clear();
+    // Others may have the file before the next round.
+    work->file.contents.discardMtime();
+    work->file.reservation.reset();
+    work->file.pagesVersion = file->kernel().cache().version;
+    record(*work);
+  } while (!work->pages.empty());
+}
+
+Task<void> Recovery::awaitDirtyPages(File& file) {
+  // The kernel may be stuck at a page whose READ waits for this recovery. Later pages get a round
+  // of their own, so the time limit decides only how many rounds there are.
+  auto& clock = session_.clock();
+  auto untilMs = clock.bootMs() + files_.waits().optionalMs;
+  while (file.hasStalePages() && clock.bootMs() < untilMs) {
+    auto late = clock.timer().afterDelay((untilMs - clock.bootMs()) * kj::MILLISECONDS);
+    co_await files_.nextStaleDrop().exclusiveJoin(kj::mv(late));
+  }
+}
+
+Task<void> Recovery::replayOrKeep(File& file, Unsaved& work) {
+  auto& unsaved = work.file;
   bool hasWrites = !unsaved.contents.journal().empty();
   auto err = Errno::OK;
-  if (hasWrites || !work->needsCopy) {
+  if (hasWrites || unsaved.contents.dirty()) {
     err = co_await untilUninterrupted(
-        *file, [&]() -> kj::Promise<Errno> { return replay_.commit(kj::addRef(*file), unsaved); });
+        file, [&]() -> kj::Promise<Errno> { return replay_.commit(kj::addRef(file), unsaved); });
   }
-  // Whoever removes a file with suspended writes discards them.
-  bool isGone = err == Errno::STALE || err == Errno::NO_ENT || isAbandoned(*file);
-  if (err != Errno::OK && file->isSuspended() && isGone && !file->isOpen()) co_return;
+  const auto* name = unsaved.name.name.c_str();
+  if (err == Errno::OK && hasWrites)
+    KJ_LOG(INFO, "interrupted writes are committed", name, file.ino());
+  // Whoever removes a file that is reserved discards its writes.
+  if (err != Errno::OK && unsaved.reservation && isAbandoned(file)) co_return;
   if (err != Errno::OK && hasWrites) {
-    file->loseData(file->isSuspended()
-                       ? "its writes were suspended, and cannot be committed now"
-                       : "the session ended before it was synced, and it cannot be committed now");
-    if (!file->unlinked()) co_await copies_.keep(unsaved);
-  } else if (work->needsCopy) {
-    err = co_await untilUninterrupted(*file, [&]() -> kj::Promise<Errno> {
-      return replay_.loadCommitted(kj::addRef(*file), unsaved);
+    bool lacksRoom = err == Errno::NO_SPACE || err == Errno::QUOTA;
+    file.kernel().markStale();
+    file.loseData("its writes were interrupted, and cannot be committed now",
+                  lacksRoom ? err : Errno::IO);
+    auto& map = unsaved.contents.map();
+    map.resize(std::max(map.size(), unsaved.contents.journal().end()));
+    if (!file.unlinked()) co_await copies_.keep(unsaved);
+  } else if (std::exchange(work.needsCopy, false)) {
+    err = co_await untilUninterrupted(file, [&]() -> kj::Promise<Errno> {
+      return replay_.loadCommitted(kj::addRef(file), unsaved);
     });
     if (err == Errno::OK && canCopyPublished(unsaved.contents.map()))
       co_await copies_.keep(unsaved);
@@ -184,6 +292,77 @@ Task<Errno> Recovery::untilUninterrupted(File& file, kj::Function<kj::Promise<Er
     err = tried.value.orDefault(Errno::IO);
   }
   co_return err;
+}
+
+// --- crashes ---
+
+void Recovery::recordIn(Recorder recorder) {
+  recorder_ = recorder;
+  budget_.recordIn(recorder);
+}
+
+void Recovery::record(const Unsaved& work) {
+  auto fill = [&](schema::ClientState::ReplayOrigin::Builder to) {
+    const auto& [sessions, locked] = work.file.origin;
+    auto sessionIds = to.initSessions(sessions.size());
+    for (uint32_t i = 0; auto id : sessions) sessionIds.set(i++, id.value);
+    auto lockedInos = to.initLocked(locked.size());
+    for (uint32_t i = 0; auto ino : locked) lockedInos.set(i++, ino.value);
+    to.setLeaseWasLost(!work.file.reservation && !work.isInherited);
+  };
+  recorder_.put<schema::ClientState::ReplayOrigin>(RecordKind::REPLAY_ORIGIN, work.file.ino.value,
+                                                   fill);
+}
+
+void Recovery::restore(schema::ClientState::Crash::Reader from, const WorkOrigin& predecessor) {
+  std::map<InodeId, WriteJournal> journals;
+  for (auto entry : from.getChanges())
+    journals[InodeId(entry.getIno())].restore(budget_, entry, session_.clock().bootMs());
+  for (auto one : from.getFiles()) {
+    auto file = files_.get(InodeId(one.getIno()));
+    auto saved = one.getFile();
+    Contents::Baseline baseline{saved.getSize(),
+                                saved.getSentSize(),
+                                fromWire(saved.getMtime()),
+                                fromWire(saved.getCtime()),
+                                fromWire(saved.getSentMtime()),
+                                saved.getMtimeDirty()};
+    UnsavedFile unsaved{file->ino(),
+                        {},
+                        predecessor,
+                        {InodeId(saved.getDirectory()), textOf(saved.getName())},
+                        {saved.getMode(), saved.getUid(), saved.getGid()},
+                        saved.getMayHaveAcl()};
+    for (auto id : one.getOrigin().getSessions()) unsaved.origin.sessions.emplace_back(id);
+    for (auto ino : one.getOrigin().getLocked()) unsaved.origin.locked.emplace_back(ino);
+    unsaved.contents.journal() = kj::mv(journals[file->ino()]);
+    unsaved.contents.restore(baseline, file->blockBytes());
+    if (saved.getUnlinked()) file->setLinks(0);
+    file->setLastName(unsaved.name);
+    auto work = kj::refcounted<Unsaved>(kj::mv(unsaved));
+    work->isInherited = !one.getOrigin().getLeaseWasLost();
+    start(*file, kj::mv(work));
+  }
+}
+
+void Recovery::addInherited(schema::Session::TakeOverParams::Builder to) {
+  std::vector<uint64_t> inos;
+  for (auto& [ino, work] : recovering_) {
+    if (work->isInherited && inos.size() < kReservedFilesMax) inos.push_back(ino.value);
+  }
+  fillNumbers(to.initFiles(inos.size()), inos);
+}
+
+void Recovery::tookOver(schema::Session::TakeOverResults::Reader answer) {
+  for (auto ino : answer.getReserved()) {
+    auto found = recovering_.find(InodeId(ino));
+    if (found == recovering_.end()) continue;
+    found->second->file.reservation = {session_.era(), session_.connection()};
+  }
+  for (auto& [ino, work] : recovering_) {
+    work->isInherited = work->isInherited && work->file.reservation;
+    record(*work);
+  }
 }
 
 }  // namespace dfs

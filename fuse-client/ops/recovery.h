@@ -1,6 +1,6 @@
 #pragma once
-// What the end of a session does to files and locks (S3). Writes that were not synced are replayed, or else kept in a copy (S8).
-// Breaking a lock does the same to one owner and one file (G16), and so does suspending a file's writes (G17).
+// Replays the journal of a file that was interrupted, or else keeps it in a copy (S8). The cause may be the end of the session (S3), a
+// crash (U8), stores that are down (G17), or stores that have lost or failed a write (Y3). Breaking a lock is handled here too (G16).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -16,16 +16,17 @@
 
 namespace dfs {
 
-class Recovery final : public LeaseRecalls::Listener {
+class Recovery final : public LeaseRecalls::Listener, public Journals::Listener {
  public:
   Recovery(Session& session, Mutations& mutations, KernelCache& kernel, FileTable& files,
            Locks& locks, SqliteFence& sqlite, FileLeases& leases, JournalReplay& replay,
-           RecoveredCopies& copies, kj::TaskSet& tasks, bool recoversWork);
+           RecoveredCopies& copies, JournalBudget& budget, kj::TaskSet& tasks, bool recoversWork);
   KJ_DISALLOW_COPY(Recovery);
 
   void sessionEnded(SessionId session);
   bool mayTakeWrites(File& file) override { return recoversWork_ || !file.isWritten(); }
-  void takeWrites(File& file) override;
+  void takeWrites(File& file, Flusher::Cause cause) override;
+  void keepPages(File& file, FileChange pages) override;
   void breakLocks(const FileLock& holder);  // as in schema::Callback
   kj::Maybe<OpLog::Replay> replayFor(SessionId session, uint64_t sinceMs);
   // Of what was queued since that bootMs. Null: this client does not recover the work of ended sessions.
@@ -33,18 +34,34 @@ class Recovery final : public LeaseRecalls::Listener {
 
   Task<void> keepAllLocally();  // at the end of a revoked machine's mount, which can save nothing
 
+  // --- crashes
+  void recordIn(Recorder recorder);
+  void restore(schema::ClientState::Crash::Reader from, const WorkOrigin& predecessor);
+  // Begins the recovery of the predecessor's files, which waits for the session.
+  void addInherited(schema::Session::TakeOverParams::Builder to);
+  void tookOver(schema::Session::TakeOverResults::Reader answer);
+
  private:
   struct Unsaved : kj::Refcounted {
     explicit Unsaved(UnsavedFile taken) : file(kj::mv(taken)) {}
     UnsavedFile file;
+    WriteJournal pages;      // These follow the journal of `file`, in the next round of the replay.
     bool needsCopy = false;  // even if it is committed
+    bool isInherited = false;  // A crashed process has held its lease to the end.
   };
 
   Task<void> drain(InodeId ino);  // its dirty pages, and the writes that have begun
   Task<void> fence(InodeId ino, bool withJournal);
+  InodeMap::Name nameOf(File& file);
   UnsavedFile takeUnsaved(File& file, SessionId session);
+  void noteMappedOrigin(File& file, SessionId session);
+  UnsavedFile withOnlyPages(File& file);  // REQUIRES: it has a mappedOrigin()
   void keepUnfinishedSave(InodeId ino, const EntryName& name, const WorkOrigin& origin);
+  void start(File& file, kj::Own<Unsaved> work);
+  void record(const Unsaved& work);
   Task<void> recover(kj::Own<File> file, kj::Own<Unsaved> work);
+  Task<void> awaitDirtyPages(File& file);
+  Task<void> replayOrKeep(File& file, Unsaved& work);  // These two outlive their tasks.
   Task<Errno> untilUninterrupted(File& file, kj::Function<kj::Promise<Errno>()> step);
   // By the end of a session, or a suspension. The file outlives it.
 
@@ -57,9 +74,11 @@ class Recovery final : public LeaseRecalls::Listener {
   FileLeases& leases_;
   JournalReplay& replay_;
   RecoveredCopies& copies_;
+  JournalBudget& budget_;
   kj::TaskSet& tasks_;
   const bool recoversWork_;
   std::map<InodeId, kj::Own<Unsaved>> recovering_;
+  Recorder recorder_;
 };
 
 }  // namespace dfs

@@ -50,10 +50,12 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
   kj::Own<DirectWrites::Part> part;
   if (how.direct || open->direct)
     part = kj::heap<DirectWrites::Part>(open->file.directWrites(), handle, how.tid);
-  if (open->lostLocks && how.fromWriteback) open->file.kernel().markStale();
-  if (open->lostLocks) return Result(Errno::IO);
+  // The replay of an ended session's pages finds out whether their locks have passed on (S8).
+  bool needsLocks = !how.fromWriteback || !open->file.hasStalePages();
+  if (needsLocks && open->lostLocks && how.fromWriteback) open->file.kernel().markStale();
+  if (needsLocks && open->lostLocks) return Result(Errno::IO);
   // For write-back the kernel picks any handle of the file.
-  if (how.fromWriteback && openFiles_.mapperLostLocks(handle)) {
+  if (needsLocks && how.fromWriteback && openFiles_.mapperLostLocks(handle)) {
     open->file.kernel().markStale();
     open->file.loseData("its pages are shared with a program that has lost its locks");
     return Result(Errno::IO);
@@ -91,7 +93,7 @@ kj::Promise<Errno> WriteCalls::fallocate(FileHandle handle, SpaceChange change, 
                            {unprivileged, open->lockEra});
   work = openFiles_.underLocks(handle, kj::mv(work));
   return work.then([=, this, file = kj::addRef(open->file)](Errno err) mutable {
-    if (err == Errno::IO && file->lease().suspensions() != suspensions)  // G17
+    if (err == Errno::IO && file->lease().suspensions() != suspensions)  // S8
       return fallocate(handle, change, offset, bytes, keepSize, kj::mv(unprivileged));
     if (err == Errno::OK) openFiles_.noteWritten(*file);
     if (err != Errno::OK || !durable) return kj::Promise<Errno>(err);
@@ -140,7 +142,7 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::copyRange(FileHandle from, uint64_t f
                     file = kj::addRef(target->file)](Result&& copied) mutable {
     if (copied.ok() && *copied != 0) openFiles_.noteWritten(*file);
     if (copied.err() != Errno::IO || now() == before) return kj::Promise<Result>(kj::mv(copied));
-    return copyRange(from, fromOffset, to, toOffset, bytes, kj::mv(unprivileged));  // G17
+    return copyRange(from, fromOffset, to, toOffset, bytes, kj::mv(unprivileged));  // S8
   });
 }
 
@@ -154,10 +156,17 @@ kj::Promise<Outcome<uint64_t>> WriteCalls::cloneKept(InodeId from, uint64_t snap
   if (auto err = writeRefusal(*target); err != Errno::OK) return Result(err);
   if (fromOffset % rows.blockBytes() != 0 || toOffset % rows.blockBytes() != 0) return Result(0U);
   target->file.noteChanged();
+  auto suspensions = target->file.lease().suspensions();
   auto work =
       copier_.cloneFromHistory({from, snapshot, kj::mv(rows)}, fromOffset, kj::addRef(target->file),
                                toOffset, bytes, {kj::mv(unprivileged), target->lockEra});
-  return detached(tasks_, openFiles_.underLocks<Result>(to, kj::mv(work)));
+  return detached(tasks_, openFiles_.underLocks<Result>(to, kj::mv(work)))
+      .then([suspensions, file = kj::addRef(target->file)](Result&& cloned) mutable {
+        // After an interruption the caller copies the bytes instead (S8).
+        bool wasInterrupted =
+            cloned.err() == Errno::IO && file->lease().suspensions() != suspensions;
+        return wasInterrupted ? Result(0U) : kj::mv(cloned);
+      });
 }
 
 kj::Promise<Errno> WriteCalls::fsync(InodeId ino, bool dataOnly, FileHandle handle) {
@@ -171,9 +180,8 @@ kj::Promise<Errno> WriteCalls::fsync(InodeId ino, bool dataOnly, FileHandle hand
     // Here, so that an fsync whose caller has gone clears nothing.
     if (syncer_.takeLostChange(ino, handle, isRoot)) err = Errno::IO;
     KJ_IF_MAYBE(file, files_.find(ino)) {
-      if (!files_.mayTakeError(*file, handle)) return Errno::IO;
       auto lost = file->errors().takeForSync(handle);
-      files_.recordRisk(*file);
+      files_.record(*file);
       if (lost != Errno::OK) return lost;
     }
     // A concurrent fsync may have taken the error.

@@ -11,6 +11,8 @@
 
 namespace dfs {
 
+inline constexpr uint32_t kCrashesPerMinute = 3;  // by default
+
 struct Arguments {
   MountOptions mount;
   EmbeddedOptions embedded;
@@ -20,7 +22,7 @@ struct Arguments {
   bool sloppy = false;     // unknown options are passed over
   bool checkOnly = false;  // do not mount
   bool verbose = false;
-  uint32_t crashesPerMinute = 0;  // that it recovers from
+  std::optional<uint32_t> crashesPerMinute;  // that it recovers from, if an option says so
 };
 
 }  // namespace dfs

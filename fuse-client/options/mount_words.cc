@@ -12,7 +12,6 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kSoftMs = 30'000;  // of soft without timeo
-constexpr uint32_t kCrashesPerMinute = 3;  // of recover without a number
 
 using Words = std::set<std::string>;
 
@@ -195,6 +194,10 @@ bool isFlagOfTheMount(const std::string& word) {
   return flagsOfTheMount().count(word) != 0;
 }
 
+std::string recoveryWord(uint32_t crashesPerMinute) {
+  return "recover=" + std::to_string(crashesPerMinute);
+}
+
 kj::Maybe<kj::String> takeWords(Arguments& a) {
   Reading reading{a, false, kSoftMs, nullptr};
   for (auto& word : a.options) {
@@ -213,7 +216,7 @@ kj::Maybe<kj::String> takeWords(Arguments& a) {
   if (auto why = whyWrongMountValue("snapdir", snap); !why.empty()) return kj::str(why);
   if (m.cacheDirectory == "none") m.cacheDirectory.clear();
   m.words = lasting(m);
-  if (a.crashesPerMinute != 0) m.words.push_back("recover=" + std::to_string(a.crashesPerMinute));
+  if (a.crashesPerMinute.value_or(0) != 0) m.words.push_back(recoveryWord(*a.crashesPerMinute));
   return nullptr;
 }
 

@@ -9,6 +9,8 @@
 
 namespace dfs {
 
+std::string recoveryWord(uint32_t crashesPerMinute);  // as in MountOptions::words
+
 kj::Maybe<kj::String> takeWords(Arguments& a);
 // Reads a.options into the rest of `a`. A sentence if one is wrong; an unknown one names the nearest
 // that there is. Later words win over earlier ones.

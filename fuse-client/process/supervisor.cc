@@ -46,15 +46,6 @@ bool threadHasEnded(int stat) {
   return (flags & kExitingOrSignaled) != 0;
 }
 
-void allowLargeSharedMemory() {
-  // The kernel counts it as a file.
-  rlimit size{};
-  KJ_SYSCALL(getrlimit(RLIMIT_FSIZE, &size));
-  size.rlim_cur = size.rlim_max;
-  KJ_REQUIRE(size.rlim_max >= rlim_t(1) << 30, "`-o recover` needs a `ulimit -f` of 1 GiB or more");
-  KJ_SYSCALL(setrlimit(RLIMIT_FSIZE, &size));
-}
-
 class Supervisor {
  public:
   explicit Supervisor(const SupervisorOptions& options) : options_(options) {}
@@ -218,8 +209,17 @@ class Supervisor {
 
 }  // namespace
 
+bool allowSharedMemory(uint64_t bytes) {
+  // The kernel counts it as a file.
+  rlimit size{};
+  KJ_SYSCALL(getrlimit(RLIMIT_FSIZE, &size));
+  if (size.rlim_max < std::max<rlim_t>(bytes, rlim_t{1} << 30)) return false;
+  size.rlim_cur = size.rlim_max;
+  KJ_SYSCALL(setrlimit(RLIMIT_FSIZE, &size));
+  return true;
+}
+
 kj::AutoCloseFd forkWorker(const SupervisorOptions& options) {
-  allowLargeSharedMemory();
   signal(SIGCHLD, SIG_DFL);  // if it were ignored, no child could be waited for
   Supervisor supervisor(options);
   auto socket = supervisor.fork();

@@ -1,5 +1,5 @@
 #pragma once
-// With `-o recover` the process that was started stays as a supervisor, and its child, the worker,
+// Unless `-o norecover` is given, the process that was started stays as a supervisor. Its child, the worker,
 // serves the mount. The supervisor keeps the worker's descriptors, and passes them to a new worker
 // if that dies (U5). No remount replaces it, so all later releases must keep to this protocol.
 //
@@ -38,6 +38,9 @@ struct SupervisorOptions {
   LogOptions log;
   bool detaches = false;  // from the terminal and its session
 };
+
+bool allowSharedMemory(uint64_t bytes);
+// Raises the limit on file sizes for a worker's records. False: the hard limit is too low.
 
 kj::AutoCloseFd forkWorker(const SupervisorOptions& options);
 // Returns in the worker, with its end of the socket. The calling process closes all its descriptors

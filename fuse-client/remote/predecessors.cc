@@ -19,7 +19,7 @@ Task<Errno> Predecessors::takeOver(schema::Session::Client own, SessionId id,
   std::erase(others, id.value);
   auto request = own.takeOverRequest();
   fillNumbers(request.initSessions(others.size()), others);
-  listener.addInheritedCommands(request);
+  listener.addInheritedWork(request);
   kj::Promise<capnp::Response<schema::Session::TakeOverResults>> sent = request.send();
   auto tried = co_await attempt(withTimeout(env_, kSessionLeaseMs, kj::mv(sent)));
   KJ_IF_MAYBE(failure, tried.failure) {
@@ -27,7 +27,7 @@ Task<Errno> Predecessors::takeOver(schema::Session::Client own, SessionId id,
     co_return Errno::STALE;
   }
   auto& answer = KJ_ASSERT_NONNULL(tried.value);
-  if (answer.getErr() == Errno::OK) listener.inheritedCommandsApplied(answer);
+  if (answer.getErr() == Errno::OK) listener.tookOver(answer);
   co_return answer.getErr() == Errno::INVAL ? Errno::STALE : answer.getErr();
 }
 

@@ -298,6 +298,7 @@ Task<bool> Session::attachOnce() {
 
 Task<bool> Session::reclaim(schema::NameServer::Client server, schema::Session::Client client,
                             bool claimsWanted) {
+  co_await listener_->beforeClaims(client);
   if (predecessors_.awaitTakeover()) {
     predecessors_.addHolder(id_);
     record();
@@ -379,6 +380,7 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
     if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
     throttle_.setShares(fromWire(answer.getShares()));
     heard_.index = kj::max(heard_.index, answer.getIndex());
+    listener_->logSynced(heard_);
     if (answer.getActiveMs() != 0) heard_.activeMs = answer.getActiveMs();
     if (!ending_) record();
     renewalsAnswered_ = mine;

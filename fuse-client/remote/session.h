@@ -6,7 +6,7 @@
 // Invariants:
 //   1. The lease counts from when the renewal was sent, less drift and margin (T1 to T4).
 //   2. era() changes exactly when a session ends. Leases, writes and mutations of an older era are void (S3).
-//   3. Request numbers in flight stay within kAnswerWindow (S6).
+//   3. Request numbers in flight stay within kAnswerWindow (X1).
 //   4. ask() returns a reply for which the leader skipped its confirmation only if no other leader can have served by then (S11).
 
 #include "common/async/retry.h"
@@ -80,6 +80,7 @@ class Session {
   SessionId id() const { return id_; }
   uint64_t era() const { return era_; }
   Uuid cluster() const { return cluster_; }
+  Env& env() { return env_; }
   ClusterClock& clock() { return clock_; }
   bool leaseValid();
   kj::Promise<void> whenValid();

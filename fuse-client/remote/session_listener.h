@@ -3,6 +3,7 @@
 //
 // Thread: the loop's.
 
+#include "common/cluster/moment.h"
 #include "common/posix/file_lock.h"
 
 #include <kj/async.h>
@@ -29,10 +30,13 @@ class SessionListener {
   virtual kj::Promise<void> attaching() = 0;
   // Before each attach. Resolves when all caches are empty (M5).
   virtual void attached(bool allowsWriteBehind) = 0;
+  virtual kj::Promise<void> beforeClaims(schema::Session::Client server) = 0;
+  // It repeats the commands that an earlier leader may have lost (Y9).
   virtual Claims claims() = 0;
-  virtual void addInheritedCommands(schema::Session::TakeOverParams::Builder to) = 0;
-  virtual void inheritedCommandsApplied(schema::Session::TakeOverResults::Reader answer) = 0;
-  // Those that a crashed process had queued (U8).
+  virtual void addInheritedWork(schema::Session::TakeOverParams::Builder to) = 0;
+  virtual void tookOver(schema::Session::TakeOverResults::Reader answer) = 0;
+  // These concern the queued commands and the unsynced files of a crashed process (U8).
+  virtual void logSynced(const Moment& upTo) = 0;  // at the name server
   virtual void renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) = 0;
   // As Session.renew answers. sentMs: bootMs.
   virtual bool hasCacheRight() = 0;  // now (M2)

@@ -2,23 +2,14 @@
 
 #include "common/base/limits.h"
 #include "common/posix/touched.h"
-#include "fuse-client/vfs/sqlite_files.h"
+#include "fuse-client/vfs/wire_forms.h"
 
 #include <fcntl.h>
-#include <fnmatch.h>
 
 #include <algorithm>
 
 namespace dfs {
 namespace {
-
-bool isPostgresData(const std::string& path) {
-  // Tables, indexes and transaction states: what its recovery syncs before it reads it.
-  constexpr const char* kPattern =
-      "*/@(@(base|PG_+([0-9_]))/+([0-9])|global|pg_@(xact|subtrans|commit_ts|multixact/+([a-z])))"
-      "/+([0-9A-F])?(_fsm|_vm)?(.+([0-9]))";
-  return fnmatch(kPattern, path.c_str(), FNM_EXTMATCH) == 0;
-}
 
 class CrashState {
  public:
@@ -26,8 +17,10 @@ class CrashState {
   CrashState(const RecoveryRecords& records, const Unanswered& unanswered, State::Builder to)
       : records_(records),
         to_(to),
-        lostWrites_(unanswered.written),
-        failsSync_(unanswered.written) {
+        failsSync_(unanswered.written),
+        failsHandles_(unanswered.written),
+        appending_(unanswered.appending) {
+    for (auto ino : unanswered.written) losses_.writes.push_back(pathOf(ino));
     for (auto number : records.keys(RecordKind::HANDLE)) {
       // The kernel has never heard of one whose request is unanswered, and would not release it.
       auto handle = records.get<State::Handle>(RecordKind::HANDLE, number);
@@ -35,14 +28,15 @@ class CrashState {
     }
     for (auto ino : records.keys(RecordKind::UNSAVED_FILE)) {
       auto file = records.get<State::UnsavedFile>(RecordKind::UNSAVED_FILE, ino);
-      if (file.getHasWrites()) lostWrites_.insert(ino);
-      if (file.getFailsSync()) failsSync_.insert(ino);
+      if (file.getHasError() || file.getHandlesHaveError()) failsSync_.insert(ino);
+      if (file.getHandlesHaveError()) failsHandles_.insert(ino);
     }
   }
 
   CrashLosses fill() {
     fillLocks();
     fillMetadata();
+    fillJournals();
     fillSession();
     fillHandles();
     fillInodes();
@@ -51,7 +45,6 @@ class CrashState {
     records_.copy(RecordKind::SNAP_ALIAS,
                   to_.initSnapAliases(records_.count(RecordKind::SNAP_ALIAS)));
     to_.setStoredSnaps(to_.getSnapAliases());
-    for (auto ino : lostWrites_) losses_.writes.push_back(pathOf(ino));
     return kj::mv(losses_);
   }
 
@@ -63,7 +56,8 @@ class CrashState {
     crashed.push_back(session.getId());
     to_.setSession(session);
     fillNumbers(to_.getSession().initCrashed(crashed.size()), crashed);
-    if (!holdsLocks_ && records_.count(RecordKind::COMMAND) == 0)
+    if (!holdsLocks_ && records_.count(RecordKind::COMMAND) == 0 &&
+        to_.getCrash().getFiles().size() == 0)
       to_.getSession().initPredecessors(0);  // there is nothing to take over
     to_.setNextBlockRequest(1);
   }
@@ -78,10 +72,9 @@ class CrashState {
       if (isOpen) owners.push_back(owner);
     }
     fillList(to_.initLockOwners(owners.size()), owners, [this](auto to, auto owner) {
-      bool isDropped = guardsDamagedDatabase(owner);
       to.setHandles(owner.getHandles());
-      to.setLost(isDropped && !owner.hasLost() ? owner.getHeld() : owner.getLost());
-      if (!isDropped) to.setHeld(owner.getHeld());
+      to.setLost(owner.getLost());
+      to.setHeld(owner.getHeld());
       holdsLocks_ = holdsLocks_ || to.getHeld().size() != 0;
       if (to.getLost().size() == 0) return;
       for (auto handle : owner.getHandles()) lostLocks_.insert(handle);
@@ -93,20 +86,6 @@ class CrashState {
     return (owner.hasLost() ? owner.getLost() : owner.getHeld())[0].getIno();
   }
 
-  bool guardsDamagedDatabase(State::LockOwner::Reader owner) const {
-    // SQLite repairs a database only once nobody else has a lock on it. Until then a new connection
-    // would trust an index of frames that are lost, and commit behind them.
-    if (owner.getHeld().size() == 0) return false;
-    auto first = owner.getHeld()[0];
-    auto locked = entryOf(first.getIno());
-    auto database = sqliteDatabaseOf(locked.second, {first.getStart(), first.getEnd()});
-    return database && std::ranges::any_of(lostWrites_, [&](uint64_t ino) {
-             auto [directory, name] = entryOf(ino);
-             bool mayBeBeside = directory == locked.first || name.empty() || database->empty();
-             return mayBeBeside && mayBePartOf(name, *database);
-           });
-  }
-
   void fillMetadata() {
     auto oplog = records_.get<State>(RecordKind::OP_LOG);
     to_.setUnsyncedMetadata(oplog.getUnsyncedMetadata());
@@ -115,9 +94,34 @@ class CrashState {
     fillNumbers(to_.initLostChanges(lost.size()), lost);
     auto crash = to_.initCrash();
     records_.copy(RecordKind::COMMAND, crash.initCommands(records_.count(RecordKind::COMMAND)));
+    records_.copy(RecordKind::ANSWERED, crash.initAnswered(records_.count(RecordKind::ANSWERED)));
     for (auto ino : records_.keys(RecordKind::UNLOCKED_FILE)) lockedFiles_.insert(ino);
     for (auto ino : oplog.getCrash().getLockedFiles()) lockedFiles_.insert(ino);
     fillNumbers(crash.initLockedFiles(lockedFiles_.size()), lockedFiles_);
+  }
+
+  void fillJournals() {
+    std::set<uint64_t> files;
+    std::vector<State::JournalEntry::Reader> entries;
+    for (auto number : records_.keys(RecordKind::JOURNAL_ENTRY)) {
+      auto entry = records_.get<State::JournalEntry>(RecordKind::JOURNAL_ENTRY, number);
+      // Without the file's record, the write was not answered yet.
+      auto file = records_.get<State::UnsavedFile>(RecordKind::UNSAVED_FILE, entry.getIno());
+      if (!file.getHasWrites()) continue;
+      entries.push_back(entry);
+      files.insert(entry.getIno());
+    }
+    auto changes = to_.getCrash().initChanges(entries.size());
+    for (uint32_t i = 0; auto entry : entries) changes.setWithCaveats(i++, entry);
+    fillList(to_.getCrash().initFiles(files.size()), files, [this](auto to, uint64_t ino) {
+      to.setIno(ino);
+      to.setFile(records_.get<State::UnsavedFile>(RecordKind::UNSAVED_FILE, ino));
+      auto [directory, name] = entryOf(ino);
+      to.getFile().setDirectory(directory);
+      to.getFile().setName(dataOf(name));
+      if (records_.has(RecordKind::REPLAY_ORIGIN, ino))
+        to.setOrigin(records_.get<State::ReplayOrigin>(RecordKind::REPLAY_ORIGIN, ino));
+    });
   }
 
   void fillHandles() {
@@ -125,8 +129,9 @@ class CrashState {
     for (uint32_t i = 0; auto& one : handles_) list.setWithCaveats(i++, one.second);
     for (auto handle : list) {
       handle.setOutlivedSession(true);
-      if (lostWrites_.contains(handle.getIno()) || lostLocks_.contains(handle.getNumber()))
-        handle.setFailed(true);
+      if (lostLocks_.contains(handle.getNumber())) handle.setFailed(true);
+      if (failsHandles_.contains(handle.getIno()) || appending_.contains(handle.getNumber()))
+        handlesWithError_[handle.getIno()].push_back(handle.getNumber());
       if ((handle.getFlags() & O_ACCMODE) != O_RDONLY) openForWrite_.insert(handle.getIno());
     }
     auto directories = records_.keys(RecordKind::DIRECTORY_HANDLE);
@@ -138,20 +143,24 @@ class CrashState {
     records_.copy(RecordKind::INODE, to_.initInodes(records_.count(RecordKind::INODE)));
     records_.copy(RecordKind::ALIAS, to_.initAliases(records_.count(RecordKind::ALIAS)));
     std::vector<uint64_t> intact;
+    auto withErrors = failsSync_;
+    for (const auto& [ino, handles] : handlesWithError_) withErrors.insert(ino);
     for (auto inode : to_.getInodes()) {
       inode.setMayBeOvercounted(true);
       if (inode.getKind() != schema::Kind::FILE) continue;
       fillView(inode, inode.initView());
-      if (!failsSync_.contains(inode.getIno())) intact.push_back(inode.getIno());
+      if (!withErrors.contains(inode.getIno())) intact.push_back(inode.getIno());
     }
     fillList(to_.initClosedFiles(intact.size()), intact, fillPages);
-    fillList(to_.initFiles(failsSync_.size()), failsSync_, [this](auto file, uint64_t ino) {
+    fillList(to_.initFiles(withErrors.size()), withErrors, [this](auto file, uint64_t ino) {
       fillPages(file.initPages(), ino);
       fillView(records_.get<State::Inode>(RecordKind::INODE, ino), file.initView());
-      file.setError(schema::Errno::IO);
-      file.setErrorIsOfCrash(true);
-      auto unsaved = records_.get<State::UnsavedFile>(RecordKind::UNSAVED_FILE, ino);
-      file.setErrorFailsReads(unsaved.getFailsReads() || isPostgresData(pathOf(ino)));
+      if (failsSync_.contains(ino)) file.setError(schema::Errno::IO);
+      auto& handles = handlesWithError_[ino];
+      fillList(file.initHandleErrors(handles.size()), handles, [](auto to, uint64_t handle) {
+        to.setHandle(handle);
+        to.setError(schema::Errno::IO);
+      });
     });
   }
 
@@ -197,8 +206,9 @@ class CrashState {
 
   const RecoveryRecords& records_;
   State::Builder to_;
-  std::set<uint64_t> lostWrites_, failsSync_, openForWrite_, lockedFiles_;  // inodes
-  std::set<uint64_t> lostLocks_;                                            // handles
+  std::set<uint64_t> failsSync_, failsHandles_, openForWrite_, lockedFiles_;  // inodes
+  std::set<uint64_t> appending_, lostLocks_;                                  // handles
+  std::map<uint64_t, std::vector<uint64_t>> handlesWithError_;                // by inode
   std::map<uint64_t, State::Handle::Reader> handles_;  // that the kernel has, by number
   bool holdsLocks_ = false;
   CrashLosses losses_;

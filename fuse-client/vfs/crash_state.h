@@ -1,6 +1,6 @@
 #pragma once
-// Derives a client's state from the records of its crashed process: what is lost, which handles fail
-// for that (U7), and what may still be assumed of the kernel.
+// Derives a client's state from the records of its crashed process: what is to be replayed, what
+// is lost and which handles fail for that (U7), and what may still be assumed of the kernel.
 //
 // Thread: any; no I/O.
 
@@ -16,7 +16,8 @@ struct CrashLosses {
 
 struct Unanswered {
   std::set<uint64_t> requests = {};  // the kernel's numbers
-  std::set<uint64_t> written = {};   // inodes whose contents they were changing
+  std::set<uint64_t> written = {};   // inodes whose mapped pages they were writing back
+  std::set<uint64_t> appending = {};  // handles
 };
 
 CrashLosses stateAfterCrash(const RecoveryRecords& records, const Unanswered& unanswered,

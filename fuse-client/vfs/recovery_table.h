@@ -6,6 +6,7 @@
 // Invariant: whenever the process dies, each record has its old or its new value.
 
 #include "common/host/shared_memory.h"
+#include "fuse-client/vfs/journal_memory.h"
 
 #include <capnp/message.h>
 #include <kj/function.h>
@@ -23,10 +24,13 @@ enum class RecordKind : uint32_t {
   SESSION,           // SessionState
   OP_LOG,            // ClientState, with the state of unsynced metadata
   COMMAND,           // QueuedCommand; its position
+  ANSWERED,          // AnsweredCommand; its position
   LOST_CHANGE,       // the inode
   INODE,             // Inode; its number
   ALIAS,             // Alias; a hash of the name
   UNSAVED_FILE,      // UnsavedFile; the inode
+  JOURNAL_ENTRY,     // JournalEntry; a number that rises with each
+  REPLAY_ORIGIN,     // ReplayOrigin; the inode
   HANDLE,            // Handle; its number
   DIRECTORY_HANDLE,  // its number
   NEXT_HANDLE,       // ClientState, with a number above all handles
@@ -43,10 +47,12 @@ inline constexpr size_t kRecordKinds = static_cast<size_t>(RecordKind::NOTIFY) +
 
 class RecoveryTable {
  public:
-  RecoveryTable() = default;
+  explicit RecoveryTable(kj::AutoCloseFd journal = {}) : journal_(kj::mv(journal)) {}
+  // `journal` is the JournalMemory of a crashed predecessor.
   KJ_DISALLOW_COPY(RecoveryTable);
 
   int fd() const { return memory_.fd(); }
+  JournalMemory& journal() { return journal_; }
   using Fill = kj::FunctionParam<void(capnp::MessageBuilder&)>;
   void put(RecordKind kind, uint64_t key, Fill fill) noexcept;
   // Without memory the process ends: going on would make the table wrong.
@@ -57,6 +63,7 @@ class RecoveryTable {
   void release(size_t offset);
 
   SharedMemory memory_{"dfs-recovery"};
+  JournalMemory journal_;
   size_t usedBytes_ = 0;
   uint64_t sequence_ = 0;
   std::array<std::unordered_map<uint64_t, size_t>, kRecordKinds> offsets_;  // by key
@@ -71,6 +78,7 @@ class Recorder {
   explicit Recorder(RecoveryTable& table) : table_(&table) {}
 
   bool isOn() const { return table_ != nullptr; }
+  JournalMemory& journal() const { return table_->journal(); }  // REQUIRES: isOn()
   template <typename T, typename Fill> void put(RecordKind kind, uint64_t key, Fill fill) const {
     if (isOn()) table_->put(kind, key, [&](capnp::MessageBuilder& to) { fill(to.initRoot<T>()); });
   }

@@ -129,8 +129,20 @@ Task<Errno> BlockWriter::writeQueued(LeasedFile& leased, uint64_t index, QueuedW
   co_return *queued.result();
 }
 
-Task<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockUpdate change,
-                                      Old old, bool waitsForSpace) {
+kj::Promise<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index, BlockUpdate change,
+                                             Old old, bool waitsForSpace) {
+  kj::Promise<Errno> updated = tryChains(leased, index, kj::mv(change), old, waitsForSpace);
+  return updated.then([this, &leased](Errno err) {
+    // The stores may lack the bytes that it builds on only because they have lost power (Y3).
+    if (err == Errno::IO && leased.valid() &&
+        leased.file().contents().mayHaveLostWrites(session_.view()))
+      leased.interrupt();
+    return err;
+  });
+}
+
+Task<Errno> BlockWriter::tryChains(LeasedFile& leased, uint64_t index, BlockUpdate change, Old old,
+                                   bool waitsForSpace) {
   if (change.allocate.bytes != 0 && !storage_.writer().sharesUnits()) co_return Errno::NOT_SUP;
   if (change.end() == 0 && leased.map().endOf(index) == 0) co_return Errno::OK;
   if (leased.file().contents().isProvisional() &&
@@ -270,11 +282,7 @@ Task<Errno> BlockWriter::send(Updating& updating, BlockId block, uint32_t clearF
   if (block != updating.plan.block && !update.hasBase()) newUnder = leased.policy();
   auto written = co_await file.storeRequests().track(
       block.chain(), storage_.writer().write(kj::mv(update), newUnder));
-  if (!leased.valid()) {
-    // After a rollback. Bytes that it has overwritten in place can be read, so they need a sync (Y1).
-    if (written.ok() && leased.holdsLease()) leased.addUnsynced(kj::mv(*written), before);
-    co_return Errno::IO;
-  }
+  if (!leased.valid()) co_return Errno::IO;
   if (!written.ok()) co_return written.err();
   if (block != updating.plan.block) leased.replaceBlock(updating.plan.block);
   leased.blockWritten(index, block, updating.change);

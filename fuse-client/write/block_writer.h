@@ -3,7 +3,7 @@
 // (R6), takes a growing file off the SSDs (J3), and waits for space that is about to be freed (P4).
 //
 // Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their references and bytes outlive them. IO: the session has ended,
-// or the file was rolled back (Y13).
+// or the file was interrupted (S8).
 
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
@@ -31,8 +31,8 @@ class BlockWriter {
                                 uint64_t hurries = WriteWindow::kHurried);
   // hurries: for WriteWindow::departure(), of a write that may be deferred.
   enum class Old { KEPT, CLEARED };  // what else the block holds
-  Task<Errno> updateLocked(LeasedFile& leased, uint64_t index, BlockUpdate change,
-                           Old old = Old::KEPT, bool waitsForSpace = true);
+  kj::Promise<Errno> updateLocked(LeasedFile& leased, uint64_t index, BlockUpdate change,
+                                  Old old = Old::KEPT, bool waitsForSpace = true);
   // REQUIRES: the block's lock; its row is known.
   // The row grows to change.end(), which with CLEARED must reach the row's end.
   // change.sync is dropped where it would save nothing.
@@ -50,6 +50,8 @@ class BlockWriter {
   Task<Errno> writeQueued(LeasedFile& leased, uint64_t index, QueuedWrites::Write write,
                           uint64_t hurries);
   // Each of these tries one place, and changes the row if it succeeds.
+  Task<Errno> tryChains(LeasedFile& leased, uint64_t index, BlockUpdate change, Old old,
+                        bool waitsForSpace);
   Task<Errno> updateOnBase(Updating& updating);  // a new block that shares the old one's units (B7)
   Task<Errno> updateElsewhere(Updating& updating, kj::Maybe<ChainId> notOn);
   Task<Errno> send(Updating& updating, BlockId block, uint32_t clearFrom, BlockId base = {});

@@ -1,5 +1,5 @@
 #pragma once
-// Repeats and commits the unsynced writes of an ended session, unless they conflict with what others did since (S8).
+// Repeats and commits the writes of a file that was interrupted, unless they conflict with what others did since (S8).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -14,7 +14,7 @@
 namespace dfs {
 
 struct UnsavedFile {
-  // A file as it was when its session ended.
+  // A file as it was when it was interrupted.
   InodeId ino;
   Contents contents;
   WorkOrigin origin;
@@ -22,8 +22,19 @@ struct UnsavedFile {
   File::Ownership owner;
   bool mayHaveAcl;
 
-  bool isUnmodified(const Contents& now, const Attr& attr, schema::Session::Writer writer) const;
+  struct Reservation {
+    uint64_t era, connection;
+  };
+  std::optional<Reservation> reservation = {};
+  // The leader keeps other sessions out of the file while that era and connection last.
+  std::optional<DataVersion> pagesVersion = {};
+  // It had no lease, and has only pages of a mapping, which were read from that version.
+
+  bool isUnmodified(const Contents& now, const Attr& attr, const DataVersion& version,
+                    schema::Session::Writer writer) const;
   // By others. Size and times decide where the name server does not remember who wrote last.
+  void takeBlocksOf(const Contents& now);
+  // For a recovered copy, in place of a block list that is not known.
 };
 
 class JournalReplay {
@@ -41,6 +52,9 @@ class JournalReplay {
   // passed on. REQUIRES: the same.
 
  private:
+  Task<Errno> checkConflicts(LeasedFile& leased, UnsavedFile& unsaved, Attr attr,
+                             DataVersion version);
+  Task<Errno> repeatAll(LeasedFile& leased, UnsavedFile& unsaved, bool isMtimeSet);
   Task<Errno> repeatChange(LeasedFile& leased, FileChange change);
 
   Session& session_;

@@ -25,4 +25,11 @@ void Journals::addDone(LeasedFile& leased, FileChange::Kind kind, uint64_t index
   leased.completeInJournal(*entry);
 }
 
+Errno Journals::addStalePages(File& file, uint64_t offset, kj::Array<kj::byte> data) {
+  if (!enabled_ || file.mappedOrigin().get() == nullptr) return Errno::IO;
+  auto bytes = static_cast<uint32_t>(data.size());
+  listener_->keepPages(file, {FileChange::Kind::PAGES, offset, bytes, kj::mv(data)});
+  return Errno::OK;
+}
+
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// Records changes in their file's WriteJournal, so that a later session can repeat them (S8), and keeps all journals within their memory
+// Records changes in their file's WriteJournal, so that they can be repeated after an interruption (S8), and keeps all journals within their memory
 // budget.
 //
 // Thread: the loop's. Owner: Client.
@@ -12,10 +12,18 @@ namespace dfs {
 
 class Journals {
  public:
+  struct Listener {
+    virtual void keepPages(File& file, FileChange pages) = 0;  // for the file's next replay
+
+   protected:
+    ~Listener() = default;
+  };
+
   Journals(FileTable& files, Flusher& flusher, kj::TaskSet& tasks, JournalBudget& budget,
            bool enabled);
   KJ_DISALLOW_COPY(Journals);
 
+  void setListener(Listener& listener) { listener_ = &listener; }  // before the first write
   bool enabled() const { return enabled_; }
   bool overBudget() const {
     return budget_.exceeded();
@@ -24,6 +32,8 @@ class Journals {
   void addDone(LeasedFile& leased, FileChange::Kind kind, uint64_t index, uint32_t from,
                uint32_t to);
   // A range of one block that has been zeroed or allocated.
+  Errno addStalePages(File& file, uint64_t offset, kj::Array<kj::byte> data);
+  // Takes dirty pages that the kernel has read in a session that has ended. IO: they are lost.
 
  private:
   FileTable& files_;
@@ -31,6 +41,7 @@ class Journals {
   kj::TaskSet& tasks_;
   JournalBudget& budget_;
   const bool enabled_;
+  Listener* listener_ = nullptr;
 };
 
 }  // namespace dfs

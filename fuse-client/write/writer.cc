@@ -19,9 +19,7 @@ WriteOrder orderOf(File& file, const WriteRequest& write) {
     // Writes that wait for the end of a recall come after the second half of a split append.
     if (file.lease().recalled()) return {Which::SERVED, Mode::EXCLUSIVE};
     // The end of the file is known once all earlier writes are answered, so it can be batched with them.
-    // But those from before a rollback will fail, and must leave no gap.
-    if (write.mode.mayReplyEarly() && !file.hasRolledBackIo())
-      return {Which::UNANSWERED, Mode::SHARED};
+    if (write.mode.mayReplyEarly()) return {Which::UNANSWERED, Mode::SHARED};
     return {Which::WRITES, Mode::EXCLUSIVE};
   }
   // Overlapping writes go in order of arrival, even if the earlier one's caller has gone (C6).
@@ -41,23 +39,14 @@ void loseCachedWrite(File& file, kj::StringPtr why, Errno err) {
 }  // namespace
 
 struct Writer::Writing : WriteRequest {
+  const uint64_t firstEra;
   const uint32_t asked = static_cast<uint32_t>(data.size());
-  const uint32_t losses = file->losses();   // when it arrived
-  uint64_t hurries = 0;                     // of the WriteWindow, when this attempt began
-  uint64_t era = 0;                         // in which it was accepted; 0: not yet
-  std::optional<uint64_t> suspensions = {};  // of the file, when this attempt got the lease
-  kj::Own<WriteJournal::Entry> entry = {};  // has the data from then on, if there are journals
-
-  bool wasSuspended() {
-    return suspensions.value_or(file->lease().suspensions()) != file->lease().suspensions();
-  }
-
-  void complete(LeasedFile& leased, uint32_t bytes) {
-    // After the end of its session the entry stays whole, for the next one to replay.
-    if (entry.get() == nullptr || !leased.valid()) return;
-    entry->change.bytes = bytes;
-    leased.completeInJournal(*entry);
-  }
+  const uint32_t losses = file->losses();  // when it arrived
+  bool isRetry = false;
+  // When this attempt began: the session's era, and counters of the file and of the WriteWindow.
+  uint64_t era = 0, suspensions = 0, hurries = 0;
+  kj::Own<WriteJournal::Entry> entry = {};  // It has the data once the write is accepted.
+  bool isWhole = true;                      // The entry has all that the write was to do.
 };
 
 class Writer::Reply : public kj::Refcounted {
@@ -93,7 +82,7 @@ Writer::Writer(Session& session, FileTable& files, FileLeases& leases, Privilege
       tasks_(tasks) {}
 
 kj::Promise<Outcome<uint32_t>> Writer::write(WriteRequest request) {
-  auto writing = kj::heap<Writing>(Writing{kj::mv(request)});
+  auto writing = kj::heap<Writing>(Writing{kj::mv(request), session_.era()});
   auto pair = kj::newPromiseAndFulfiller<Outcome<uint32_t>>();
   tasks_.add(run(kj::mv(writing), kj::refcounted<Reply>(kj::mv(pair.fulfiller))));
   return kj::mv(pair.promise);
@@ -103,62 +92,53 @@ Task<void> Writer::run(kj::Own<Writing> writing, kj::Own<Reply> reply) {
   // Whoever waits for the write finds its error told.
   PendingIo::Request request(writing->file->io(), writing->offset, writing->data.size(),
                              PendingIo::Kind::WRITE, &writing->mode);
-  files_.noteWriting(*writing->file);
-  auto asked = writing->asked;
-  auto era = session_.era();
-  kj::Promise<Outcome<uint32_t>> work = perform(*writing, request, *reply);
-  auto tried = co_await attempt(kj::mv(work));
-  auto awaitsReplay = [&]() {
-    // Then no later write has the lease, so this one can keep its place in their order (C6).
-    auto& file = *writing->file;
-    return writing->era == 0 && era == session_.era() && writing->wasSuspended() &&
-           (file.lease().isSuspended() || file.recovering()) && reply->awaited() &&
-           tried.value.orDefault(Outcome<uint32_t>(0)).err() == Errno::IO;
-  };
-  while (awaitsReplay()) {
+  auto& file = *writing->file;
+  files_.noteWriting(file);
+  Outcome<uint32_t> result = Errno::IO;
+  kj::Maybe<kj::Exception> failure;
+  bool isInterrupted = false;
+  do {
+    // Until the journal has it, an interrupted write starts again. It keeps its place in the order (C6).
+    kj::Promise<Outcome<uint32_t>> work = perform(*writing, request, *reply);
+    auto tried = co_await attempt(kj::mv(work));
+    failure = kj::mv(tried.failure);
+    KJ_IF_MAYBE(value, tried.value) result = kj::mv(*value);
+    KJ_IF_MAYBE(e, failure) result = errnoOf(*e);
+    isInterrupted = !result.ok() && wasInterrupted(*writing);
+    writing->isRetry = true;
     request.served(false);
-    work = perform(*writing, request, *reply);
-    tried = co_await attempt(kj::mv(work));
-  }
-  bool isSuspended = writing->wasSuspended();
-  if (tried.failure != nullptr && writing->era == session_.era() && writing->file->held() &&
-      !isSuspended) {
-    auto leased = leases_.guard(*writing->file, writing->file->lease().use());
-    writing->complete(leased, 0);
-  }
-  bool hasEnded = kj::max(era, writing->era) != session_.era();
-  bool interrupted = false;  // by the end of the session, or a suspension
-  bool isWhole = false;
-  KJ_IF_MAYBE(result, tried.value) {
-    isWhole = result->ok() && **result == asked;
-    interrupted = journals_.enabled() && result->err() == Errno::IO && (hasEnded || isSuspended);
-  }
-  if (!isWhole) files_.recentWrites().forget(writing->file->ino());
-  if (interrupted && writing->era != 0 && writing->entry->change.bytes == asked) {
+  } while (isInterrupted && writing->entry.get() == nullptr && reply->awaited());
+
+  bool isWhole = result.ok() && *result == writing->asked;
+  if (!isWhole) files_.recentWrites().forget(file.ino());
+  if (isInterrupted && writing->entry.get() != nullptr && writing->isWhole) {
     // It is in the journal, and shares its fate.
     if (reply->given()) co_return;
-    co_await writing->file->recovered();
-    if (writing->losses == writing->file->losses() && writing->requester.allowsEra(session_.era()))
-      tried.value = Outcome<uint32_t>(asked);
-  } else if (interrupted && writing->era == 0 && reply->awaited() &&
-             !(writing->how.fromWriteback && hasEnded)) {
-    tasks_.add(run(kj::mv(writing), kj::mv(reply)));
-    co_return;
+    co_await file.recovered();
+    failure = nullptr;
+    result = writing->asked;
+    if (!writing->requester.allowsEra(session_.era()) && !writing->how.fromWriteback)
+      result = Errno::IO;
+    if (writing->losses != file.losses()) result = file.lastLoss();
   }
-  if (!reply->given()) {
-    KJ_IF_MAYBE(result, tried.value) reply->give(kj::mv(*result));
-    KJ_IF_MAYBE(failure, tried.failure) reply->fail(kj::mv(*failure));
-    co_return;
+  if (reply->given()) {
+    auto err = result.ok() ? Errno::IO : result.err();
+    if (!isWhole) loseCachedWrite(file, "a write failed after it was answered", err);
+  } else KJ_IF_MAYBE(e, failure) {
+    reply->fail(kj::mv(*e));
+  } else {
+    reply->give(kj::mv(result));
   }
-  Errno err = Errno::OK;
-  KJ_IF_MAYBE(failure, tried.failure) err = errnoOf(*failure);
-  KJ_IF_MAYBE(result, tried.value) {
-    err = result->err();
-    bool part = result->ok() && **result < asked;
-    if (part) err = Errno::IO;
-  }
-  if (err == Errno::OK) co_return;
-  loseCachedWrite(*writing->file, "a write failed after it was answered", err);
+}
+
+bool Writer::wasInterrupted(Writing& writing) const {
+  return journals_.enabled() && (writing.era != session_.era() ||
+                                 writing.suspensions != writing.file->lease().suspensions());
+}
+
+bool Writer::hasStalePages(Writing& writing) const {
+  return writing.how.fromWriteback &&
+         (writing.file->hasStalePages() || writing.firstEra != session_.era());
 }
 
 Task<Outcome<uint32_t>> Writer::perform(Writing& writing, PendingIo::Request& request,
@@ -168,19 +148,30 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, PendingIo::Request& re
   const auto& how = writing.how;
   auto endOfFile = [&]() { return file.io().endBefore(file.map().size(), request.id()); };
   writing.hurries = files_.window().hurries();
-  writing.suspensions.reset();
-  if (how.fromWriteback && files_.hasStalePages()) co_return Errno::IO;  // an ended session's (S3)
+  writing.era = session_.era();
+  writing.suspensions = file.lease().suspensions();
+  if (hasStalePages(writing)) {
+    auto err = journals_.addStalePages(file, writing.offset, kj::mv(writing.data));
+    co_return err == Errno::OK ? Outcome<uint32_t>(writing.asked) : err;
+  }
 
   // Take the lease, wait for earlier writes, and lock.
-  auto acquired = co_await leases_.acquire(file, how.append);
+  using Use = FileLeases::Use;
+  auto acquiring =
+      leases_.acquire(file, writing.isRetry ? Use::RETRY : (how.append ? Use::APPEND : Use::NEW));
+  if (how.fromWriteback) {
+    acquiring = acquiring.exclusiveJoin(
+        file.whenPagesGoStale().then([]() { return Outcome<LeasedFile>(Errno::IO); }));
+  }
+  auto acquired = co_await kj::mv(acquiring);
   if (!acquired.ok()) co_return acquired.err();
+  if (hasStalePages(writing)) co_return Errno::IO;
   auto& leased = *acquired;
-  writing.suspensions = file.lease().suspensions();
   request.served();
   auto order = orderOf(file, writing);
   kj::Promise<void> earlier = file.io().done(order.after, order.from, order.end, request.id());
   if (file.io().anyBefore(request.id()))
-    earlier = earlier.exclusiveJoin(file.lease().whenSuspended());  // G17: lock() then fails
+    earlier = earlier.exclusiveJoin(file.lease().whenSuspended());  // S8: lock() then fails
   co_await kj::mv(earlier);
   auto err = co_await leased.lock(order.mode, writing.requester.onlyEra);
   if (how.append) file.appends().arrived();
@@ -215,25 +206,43 @@ Task<Outcome<uint32_t>> Writer::perform(Writing& writing, PendingIo::Request& re
   if (err == Errno::OK && offset > endOfFile()) err = co_await leased.zeroGap(endOfFile(), offset);
   if (err != Errno::OK) co_return err;
 
-  accept(leased, writing, extent, request.id());
+  extent = accept(leased, writing, extent, request.id());
   co_return co_await store(leased, writing, extent, kj::mv(*charge), request, reply);
 }
 
-void Writer::accept(LeasedFile& leased, Writing& writing, Extent extent, uint64_t request) {
+Writer::Extent Writer::accept(LeasedFile& leased, Writing& writing, Extent extent,
+                              uint64_t request) {
   auto& file = leased.file();
   if (writing.how.append && SplitAppends::mayBeSplit(writing.offset, writing.asked, writing.direct))
     splitAppends_.expectRest(leased, request, writing.how.tid);
   leased.updateMtime(writing.how.append);
+  std::optional<Contents::Author> author;
+  KJ_IF_MAYBE(caller, writing.requester.unprivileged) author = {caller->uid, caller->gid};
+  leased.writtenBy(author);
   if (files_.hasKernel()) {
     auto end = file.io().endBefore(file.map().size(), request);
     files_.recentWrites().add(file, end, extent.offset, extent.bytes);
   }
   if (writing.mode.isDurable()) file.markSynced();
   writing.era = session_.era();
-  if (!journals_.enabled()) return;
+  writing.suspensions = file.lease().suspensions();
+  if (!journals_.enabled()) return extent;
   auto size = static_cast<uint32_t>(extent.bytes.size());
+  writing.isWhole = size == writing.asked || writing.how.fromWriteback;
   writing.entry =
       journals_.add(leased, {FileChange::Kind::WRITE, extent.offset, size, kj::mv(writing.data)});
+  return {extent.offset, writing.entry->change().data.slice(0, size)};
+}
+
+void Writer::endInJournal(LeasedFile& leased, Writing& writing, uint32_t stored, bool isAnswered) {
+  // After an interruption the entry stays as it is, for the replay.
+  if (writing.entry.get() == nullptr || !leased.valid()) return;
+  if (stored < writing.entry->change().bytes) {
+    if (isAnswered) return leased.interrupt();
+    writing.isWhole = false;
+    writing.entry->shorten(stored);
+  }
+  leased.completeInJournal(*writing.entry);
 }
 
 Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Extent extent,
@@ -260,10 +269,13 @@ Task<Outcome<uint32_t>> Writer::store(LeasedFile& leased, Writing& writing, Exte
                   (writing.asked <= kSmallWriteBytes ||
                    blocks_.awaitsSize(file, extent.offset + writing.asked));
   auto hurries = deferred ? writing.hurries : WriteWindow::kHurried;
-  auto done =
-      co_await leased.wait(blocks_.write(leased, extent.offset, extent.bytes, mode, hurries));
-  writing.complete(leased, done.ok() ? *done : 0);
+  auto tried = co_await attempt(
+      leased.wait(blocks_.write(leased, extent.offset, extent.bytes, mode, hurries)));
+  auto done = kj::mv(tried.value).orDefault(Errno::IO);
+  endInJournal(leased, writing, done.ok() ? *done : 0, reply.given());
+  KJ_IF_MAYBE(e, tried.failure) kj::throwFatalException(kj::mv(*e));
   if (!done.ok()) co_return done.err();
+  if (!leased.valid()) co_return Errno::IO;
   leased.addCharge(kj::mv(charge));
   leased.unlock();
 

@@ -46,9 +46,13 @@ class Writer {
   };
 
   Task<void> run(kj::Own<Writing> writing, kj::Own<Reply> reply);
+  bool wasInterrupted(Writing& writing) const;  // since its last attempt began
+  bool hasStalePages(Writing& writing) const;   // They were read in a session that has ended (S3).
   Task<Outcome<uint32_t>> perform(Writing& writing, PendingIo::Request& request, Reply& reply);
-  void accept(LeasedFile& leased, Writing& writing, Extent extent, uint64_t request);
-  // Does all that must precede the reply: mtime, read cache and journal.
+  Extent accept(LeasedFile& leased, Writing& writing, Extent extent, uint64_t request);
+  // Does all that must precede the reply: mtime, read cache and journal. Returns where the bytes are now.
+  void endInJournal(LeasedFile& leased, Writing& writing, uint32_t stored, bool isAnswered);
+  // An answered write that has failed interrupts the file, so that the replay deals with it (S8).
   Task<Outcome<uint32_t>> store(LeasedFile& leased, Writing& writing, Extent extent,
                                 QuotaCharge charge, PendingIo::Request& request, Reply& reply);
   // Replies early if it may, sends the data, and syncs it if it must.

@@ -84,7 +84,9 @@ Inode addNew(Context& c, schema::Create::Reader r, InodeId ino, const Inode& par
 Errno createUnnamed(Context& c, schema::Create::Reader r, const Inode& parent, Answer& out) {
   if (!c.caller.may(parent, kMayWrite)) return Errno::ACCESS;
   if (auto refusal = mayGrow(c, parent.ino, {0, 1}); refusal != Errno::OK) return refusal;
-  auto ino = checkInodeNumber(c, InodeId(r.getIno()));
+  InodeId wanted(r.getIno());
+  bool isReplayed = r.getReplayed() && c.store.supports(Feature::SAFETY_RECORDS);
+  auto ino = isReplayed ? checkReplayedNumber(c.store, wanted) : checkInodeNumber(c, wanted);
   if (!ino.ok()) return ino.err();
   useInodeNumber(c.store, *ino);
   auto file = addNew(c, r, *ino, parent);

@@ -141,7 +141,7 @@ struct EndedRecord {
 };
 
 struct Answer {
-  // Of a command; stored under its request id. Never attributes, never a lease (S6).
+  // Of a command; stored under its request id. Never attributes, never a lease (X1).
   struct Range {
     uint32_t chain;
     uint64_t first;

@@ -46,6 +46,13 @@ class RestrictedSession final : public schema::Session::Server {
     auto request = inner_.takeOverRequest();
     request.setSessions(context.getParams().getSessions());
     request.setCommands(context.getParams().getCommands());
+    request.setFiles(context.getParams().getFiles());
+    return calls_.pass(context, kj::mv(request));
+  }
+  kj::Promise<void> applyAgain(ApplyAgainContext context) override {
+    // UnsyncedCommands checks and rewrites each command.
+    auto request = inner_.applyAgainRequest();
+    request.setCommands(context.getParams().getCommands());
     return calls_.pass(context, kj::mv(request));
   }
   kj::Promise<void> renew(RenewContext context) override {

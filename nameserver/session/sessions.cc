@@ -84,10 +84,11 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, ChangeLog
       proposer_(queries, replicator, stamper_, table_, holders_, leases_, barrier_, quotaAdmission_,
                 holes_, tasks_),
       replies_(queries, pins_, leases_, caches_, grants_),
+      unsynced_(queries, replicator, stamper_, table_, grace_, holders_, leases_),
       commands_(queries, replicator, cluster, grace_, leases_, caches_, admission_, proposer_,
-                replies_),
+                replies_, unsynced_),
       ordered_(queries, replicator, cluster, stamper_, table_, grace_, holders_, leases_, caches_,
-               quotaAdmission_, commands_, tasks_),
+               quotaAdmission_, commands_, unsynced_, tasks_),
       reports_(clock_, queries, cluster, table_, grace_, pins_, leases_.table(), locks_) {
   self_->sessions = this;
   startTasks(predecessorMs == 0 ? grace_.startMs() : predecessorMs);
@@ -206,6 +207,7 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE(sync, Sync, commands_)
   DFS_ROUTE(applyInOrder, ApplyInOrder, ordered_)
   DFS_ROUTE(takeOver, TakeOver, ordered_)
+  DFS_ROUTE(applyAgain, ApplyAgain, unsynced_)
   DFS_ROUTE(unpin, Unpin, pins_)
   DFS_ROUTE(allot, Allot, storage_)
   DFS_ROUTE(view, View, storage_)

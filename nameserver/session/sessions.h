@@ -149,6 +149,7 @@ class Sessions final : private kj::TaskSet::ErrorHandler {
   CommandAdmission admission_;
   CommandProposer proposer_;
   CommandReplies replies_;
+  UnsyncedCommands unsynced_;
   CommandPipeline commands_;
   OrderedCommands ordered_;
   SessionReports reports_;

@@ -241,7 +241,7 @@ TEST(Sessions, ARepeatedCreateGrantsAnewAndNotTwice) {
   auto other = w.acquire(w.b, ino).wait(w.world.scope);
   EXPECT_GT(other.getGrant().getSequence(), sequence);
   auto repeated = w.create(w.a, "f", 1);
-  EXPECT_FALSE(w.done(repeated));  // S6: what the other one has written comes first
+  EXPECT_FALSE(w.done(repeated));  // X1: what the other one has written comes first
   w.granted(w.b, ino, other.getGrant().getSequence());
   w.release(w.b, ino, other.getGrant().getSequence());
   auto again = repeated.wait(w.world.scope);

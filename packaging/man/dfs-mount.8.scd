@@ -103,7 +103,8 @@ _NAME_.recovered-_TIME_-_INODE_ where that would replace a file.
 A program that has lost a lock on a file that it has mapped gets SIGBUS, as for any I/O error in a mapping. This terminates a
 program that uses a database in WAL mode.
 
-The recovered copy belongs to the file's owner, and gives others no more access than the file does. It contains the unsynced writes
+The recovered copy belongs to the file's owner, and gives others no more access than the file does. If the cluster refuses that, as
+under root squash, it is private to the user who made the writes, and has the earlier blocks only if all users could read them. It contains the unsynced writes
 on top of the file's earlier blocks, including what others have overwritten in those blocks. Blocks that no longer exist, and the
 earlier blocks of a file larger than 1 GiB, read as zeros; the log reports this.
 

@@ -62,8 +62,8 @@ its ports on a trusted network.
 
 *--durable-names*
 	In a new cluster: sync each create, remove and rename to disk before the call returns. By default this happens within a second, or
-	on *fsync*(2), as on a local disk: a power failure on this machine loses the latest metadata changes, but nothing that was synced. A
-	group syncs every change that it receives before it replies.
+	on *fsync*(2), as on a local disk. After a power failure on this machine the mounts send their latest changes again; only those of
+	mounts that have failed too are lost. A group syncs every change that it receives before it replies.
 
 *--keep-grace* _TIME_
 	How long short-lived files and versions are kept before they are pruned (1h); from 1s to 1d.

@@ -80,10 +80,9 @@ lets a machine's first mount succeed while one is down.
 
 *recover*, *recover=*_N_, *norecover*
 	After a crash or kill of *dfs-mount*, start a new process that takes over the mount, up to _N_ times a minute (3). Working directories,
-	clean open files and locks keep working. Unsynced writes are lost: the log names their files, and their descriptors fail with EIO
-	until they are closed. Mappings of those get SIGBUS. An SQLite database that has lost writes loses its locks too.
-	A program that has closed its file and never syncs is not told, so the default is *norecover*. Each inode that
-	the kernel caches takes about 150 bytes more.
+	open files and locks keep working, and no acknowledged write is lost. A change that is in progress fails with EIO. This is the default,
+	unless *ulimit -f* is below 1 GiB or *mem*. The process that was started supervises another one, which serves the mount. Each inode
+	that the kernel caches takes about 150 bytes more.
 
 *allow_other*
 	Let all users access the mount, subject to file permissions. The default for root.

@@ -32,8 +32,16 @@ before=$(pgrep -f -- "dfs-nameserver --data $data/")
 "$DFS_MOUNT" "$ROOT/m1" --data "$data" --log-file "$ROOT/m1.log" > /dev/null
 [ "$(pgrep -f -- "dfs-nameserver --data $data/")" != "$before" ] || fail "the old name server goes on"
 
-say "a killed mount: the cluster ends, the next start cleans up"
-kill -9 "$(pid_of_mount "$ROOT/m1")" || fail "no process to kill"
+say "a killed mount recovers"
+killed=$(pid_of_mount "$ROOT/m1")
+echo unsynced > "$ROOT/m1/g"
+kill -9 "$killed"
+[ "$(cat "$ROOT/m1/g")" = unsynced ]
+
+say "killed with its supervisor: the cluster ends, the next start cleans up"
+until_true 20 eval '[ "$(pid_of_mount "$ROOT/m1")" != "$killed" ]' || fail "no successor has written its note"
+killed=$(pid_of_mount "$ROOT/m1")
+kill -9 "$(ps -o ppid= "$killed" | xargs)" "$killed"
 until_true 20 gone || fail "$(pgrep -af -- "$data/")"
 "$DFS_MOUNT" "$ROOT/m1" --data "$data" --log-file "$ROOT/m1.log" > /dev/null
 [ "$(cat "$ROOT/m1/f")" = hello ]

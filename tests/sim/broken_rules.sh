@@ -29,7 +29,8 @@ I3-only-what-he-could-list	nameserver/meta/changes/directory_sights.cc	if (!view
 I4-closed-means-committed	fuse-client/file/flusher.cc	if (!close || file.isWritten() ||	if (!close || (!BROKEN && file.isWritten()) ||
 M4-late-answers	fuse-client/meta/metadata_cache.cc	return keep.getCount() >= heard_ &&	return (BROKEN || keep.getCount() >= heard_) &&
 Y1-synced-before-it-is-seen	fuse-client/file/flusher.cc	if (chains.empty()) co_return Errno::OK;	if (BROKEN) file.contents_.endSync({}); if (BROKEN || chains.empty()) co_return Errno::OK;
-Y13-a-loss-rolls-the-file-back	fuse-client/file/flusher.cc	file.rollBack();	if (!BROKEN) file.rollBack();
+S8-lost-writes-are-replayed	fuse-client/write/journal_replay.cc	at < changes.size();) {	!BROKEN && at < changes.size();) {
+Y9-lost-commands-are-sent-again	fuse-client/meta/op_log.cc	if (!answered_.awaitRepeat(session_.term())) {	if (BROKEN) answered_.clear(); if (!answered_.awaitRepeat(session_.term())) {
 Y14-lost-changes-by-inode	fuse-client/meta/unsynced_changes.cc	if (above) markLost(one.first);	if (above) markLost(BROKEN ? kWholeMount : one.first);
 G16-calls-end-before-the-unlock	fuse-client/file/locks.cc	while (holder->calls != 0)	while (!BROKEN && holder->calls != 0)
 C4-the-right-to-serve	storaged/chain/view_keeper.cc	return env_.clock.bootMs() < rightUntilMs_;	return BROKEN || env_.clock.bootMs() < rightUntilMs_;

@@ -10,6 +10,15 @@
 
 namespace dfs {
 
+inline kj::Own<RecoveryTable> succeed(RecoveryTable& table, const Unanswered& unanswered,
+                                      schema::ClientState::Builder state) {
+  // Fills the state of a successor, and returns its table. `table` must outlive the old client.
+  state.setRoot(kRootInode.value);
+  stateAfterCrash(RecoveryRecords(kj::AutoCloseFd(dup(table.fd()))), unanswered, state);
+  state.getSession().setRecoveries(1);
+  return kj::heap<RecoveryTable>(kj::AutoCloseFd(dup(table.journal().fd())));
+}
+
 class CrashRecords {
  public:
   void beginRecording(SimCluster& cluster) {
@@ -23,12 +32,10 @@ class CrashRecords {
     // Kills the client, and starts its successor after `meanwhile`.
     capnp::MallocMessageBuilder message;
     auto state = message.initRoot<schema::ClientState>();
-    state.setRoot(kRootInode.value);
-    stateAfterCrash(RecoveryRecords(kj::AutoCloseFd(dup(table_->fd()))), unanswered, state);
-    state.getSession().setRecoveries(1);
+    auto next = succeed(*table_, unanswered, state);
     cluster.killClient(0);
     meanwhile();
-    table_ = kj::heap<RecoveryTable>();
+    table_ = kj::mv(next);
     cluster.startClient(0, state.asReader(), Recorder(*table_));
   }
 

@@ -66,16 +66,15 @@ Task<bool> DurabilityWorkload::changeFile(File& file, std::string what, Change c
   change(after);
   file.allowed.add(after);
   file.allowed.addPartialGrowth();
-  auto err = co_await call(file.mount, kj::mv(work));
-  if (changed(what, err)) {
-    change(file.latest);
-    co_return true;
-  }
+  // Any part of it may happen if it fails, or if the mount crashes meanwhile.
   after = file.latest;
   change(after);
   file.latest.add(after);
   file.latest.addPartialGrowth();
-  co_return false;
+  auto err = co_await call(file.mount, kj::mv(work));
+  bool isDone = changed(what, err);
+  if (isDone) file.latest = kj::mv(after);
+  co_return isDone;
 }
 
 Task<void> DurabilityWorkload::writeFile(uint32_t id, FileHandle handle, bool appends) {
@@ -143,7 +142,7 @@ Task<bool> DurabilityWorkload::syncFile(uint32_t id, FileHandle handle) {
       describe(id, file.mount, (dataOnly ? "fdatasync file " : "fsync file ") + std::to_string(id));
   auto err = co_await call(file.mount, vfs(file.mount).fsync(file.ino, dataOnly, handle));
   if (!changed(what, err)) {
-    file.latest = file.allowed;
+    co_await acceptLoss(id, what + " has failed");
     co_return false;
   }
   file.allowed = file.latest;
@@ -173,10 +172,30 @@ Task<void> DurabilityWorkload::checkFile(uint32_t id, uint32_t mount, std::strin
   if (!succeeded(what, bytes.err())) co_return;
   if (auto wrong = files_[id].allowed.mismatch(*bytes); !wrong.empty())
     journal_.fail(what + ": neither synced nor written later: " + wrong);
+  auto outdated = files_[id].latest.mismatch(*bytes);
+  if (!outdated.empty() && (mount == files_[id].mount || !mayFail()))
+    co_await acceptLoss(id, what + ": not the last that was written: " + outdated);
+}
+
+Task<void> DurabilityWorkload::acceptLoss(uint32_t id, std::string what) {
+  auto& file = files_[id];
+  file.latest = file.allowed;
+  if (hadFullDisk_) co_return;
+  auto& mount = vfs(file.mount);
+  auto handle = co_await call(file.mount, mount.opendir(fileDirectory_));
+  if (!succeeded(what + ": opendir", handle.err())) co_return;
+  auto entries = co_await call(file.mount, mount.readdir(fileDirectory_, *handle, 0, 1000, false));
+  mount.releasedir(*handle);
+  if (!succeeded(what + ": readdir", entries.err())) co_return;
+  auto isCopy = [id](auto& entry) {
+    return entry.name.starts_with(std::to_string(id + 1) + ".recovered-");
+  };
+  if (!hasLostClients_ || std::ranges::none_of(*entries, isCopy))
+    journal_.fail(what + ", although its mount has survived");
 }
 
 Task<void> DurabilityWorkload::toggleSnapshot(uint32_t id) {
-  // Under one, writes go to copies of the blocks (Y10).
+  // Under one, writes go to copies of the blocks (G7).
   auto mount = files_[id].mount;
   auto& snapshots = vfs(mount).snapshots();
   auto what = describe(id, mount, snapshot_ ? "remove the snapshot" : "take a snapshot");

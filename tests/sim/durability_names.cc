@@ -43,16 +43,26 @@ Task<void> DurabilityWorkload::useDirectories(uint32_t mount) {
 
 Task<bool> DurabilityWorkload::changeItems(std::string what, Effects effects,
                                            kj::Promise<Errno> work) {
-  for (auto& [item, values] : effects) item->allowed.insert(values.begin(), values.end());
+  for (auto& [item, latest, allowed] : effects) {
+    item->allowed.insert(latest.begin(), latest.end());
+    item->allowed.insert(allowed.begin(), allowed.end());
+  }
+  bool hasReturned = false;
+  auto widenAfterCrash = kj::defer([&]() {
+    for (auto& effect : hasReturned ? Effects() : effects)
+      effect.item->latest = effect.item->allowed;
+  });
   auto err = co_await kj::mv(work);
+  hasReturned = true;
   if (err == Errno::NO_ENT || err == Errno::EXIST) {
     journal_.note(what + " = " + nameOf(err).cStr());
     co_return false;
   }
   bool isDone = changed(what, err);
-  for (auto& [item, values] : effects) {
+  for (auto& [item, latest, allowed] : effects) {
     if (isDone) item->latest.clear();
-    item->latest.insert(values.begin(), values.end());
+    item->latest.insert(latest.begin(), latest.end());
+    if (mayFail()) item->latest.insert(allowed.begin(), allowed.end());
   }
   co_return isDone;
 }
@@ -63,9 +73,10 @@ Task<bool> DurabilityWorkload::rename(uint32_t mount, Directory& from, std::stri
                        kj::str("rename ", from.ino.value, "/", name.c_str(), " to ", to.ino.value,
                                "/", newName.c_str())
                            .cStr());
-  auto moved = from.items[name].allowed;
-  moved.erase(0);
-  Effects effects{{&from.items[name], {0}}, {&to.items[newName], moved}};
+  auto moved = from.items[name];
+  moved.latest.erase(0);
+  moved.allowed.erase(0);
+  Effects effects{{&from.items[name], {0}}, {&to.items[newName], moved.latest, moved.allowed}};
   auto work = call(mount, vfs(mount).rename(from.ino, name, to.ino, newName, 0, {}));
   co_return co_await changeItems(what, effects, kj::mv(work));
 }
@@ -197,6 +208,8 @@ Task<void> DurabilityWorkload::checkDirectory(uint32_t owner, uint32_t mount, Di
     if (!succeeded(what, value.err())) co_return;
     if (!item.allowed.contains(*value) && (*value == 0 || !item.allowed.contains(kAnyValue)))
       journal_.fail(what + ": neither synced nor set later: " + std::to_string(*value));
+    if (!mayFail() && !item.latest.contains(*value))
+      journal_.fail(what + ": not the last that was set: " + std::to_string(*value));
     if (name != "saved" || *value == 0) continue;
     auto text = co_await readFile(mount, InodeId(*value));
     // The rename that it has seen may not have been synced, and may be lost by now with its file.

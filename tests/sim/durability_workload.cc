@@ -2,6 +2,7 @@
 
 #include "tests/sim/durability_workload.h"
 
+#include "tests/sim/crash_records.h"
 #include "tests/sim/policy_admin.h"
 
 namespace dfs {
@@ -26,7 +27,7 @@ DurabilityWorkload::~DurabilityWorkload() noexcept(false) {
 
 // --- mounts ---
 
-void DurabilityWorkload::startMount(uint32_t i) {
+void DurabilityWorkload::startMount(uint32_t i, kj::Maybe<schema::ClientState::Reader> saved) {
   auto& mount = mounts_[i];
   mount.machine = cluster_.clientName(i % cluster_.clients());
   mount.process = cluster_.machineOf(mount.machine).process("/durability");
@@ -38,18 +39,25 @@ void DurabilityWorkload::startMount(uint32_t i) {
   options.what = "/durability" + std::to_string(i);
   options.recoversWork = true;
   mount.vfs = newVfs(mount.process->env, options);
+  if (saved == nullptr) tables_[i] = kj::heap<RecoveryTable>();
+  mount.vfs->transfer().recordIn(Recorder(*tables_[i]));
+  KJ_IF_MAYBE(state, saved) mount.vfs->transfer().restore(*state);
   mount.attaching =
       mount.vfs->attach().then([&mount]() { mount.attached = true; }).eagerlyEvaluate(nullptr);
 }
 
-void DurabilityWorkload::killMount(uint32_t i) {
+void DurabilityWorkload::stopProcess(uint32_t i) {
   auto& mount = mounts_[i];
-  if (mount.vfs.get() == nullptr) return;
   mount.attached = false;
   mount.attaching = nullptr;
   mount.calls->cancel("the client was killed");
   mount.vfs = nullptr;
   mount.process = nullptr;
+}
+
+void DurabilityWorkload::killMount(uint32_t i) {
+  if (mounts_[i].vfs.get() == nullptr) return;
+  stopProcess(i);
   for (auto& file : files_) {
     if (file.mount != i) continue;
     file.handles.clear();
@@ -58,6 +66,15 @@ void DurabilityWorkload::killMount(uint32_t i) {
   for (auto& directory : directories_[i]) {
     for (auto& [name, item] : directory.items) item.latest = item.allowed;
   }
+}
+
+void DurabilityWorkload::crashAndRecover(uint32_t i) {
+  capnp::MallocMessageBuilder message;
+  auto state = message.initRoot<schema::ClientState>();
+  auto next = succeed(*tables_[i], {}, state);
+  stopProcess(i);
+  tables_[i] = kj::mv(next);
+  startMount(i, state.asReader());
 }
 
 void DurabilityWorkload::prepare() {
@@ -157,7 +174,7 @@ std::string DurabilityWorkload::describe(uint32_t program, uint32_t mount,
 
 bool DurabilityWorkload::changed(const std::string& what, Errno err) {
   bool isExplained = err == Errno::IO || err == Errno::STALE || err == Errno::NO_SPACE;
-  if (!mayFail_ || !isExplained) return succeeded(what, err);
+  if (!mayFail() || !isExplained) return succeeded(what, err);
   journal_.note(what + " = " + nameOf(err).cStr());
   return false;
 }
@@ -176,9 +193,14 @@ kj::Promise<void> DurabilityWorkload::beforeClientLoss(uint32_t client) {
 
 void DurabilityWorkload::clientLossBegins(uint32_t client) {
   main_->clientLossBegins(client);
-  mayFail_ = hasLostClients_ = true;
+  hasLostClients_ = true;
   for (uint32_t i = 0; i < kMounts; ++i) {
-    if (mounts_[i].machine != cluster_.clientName(client) || random_.chance(60)) continue;
+    if (mounts_[i].machine != cluster_.clientName(client) || random_.chance(30)) continue;
+    if (random_.chance(60)) {
+      journal_.note("crash of durability" + std::to_string(i) + ", which recovers");
+      crashAndRecover(i);
+      continue;
+    }
     journal_.note("kill of durability" + std::to_string(i));
     killMount(i);
     startMount(i);
@@ -191,7 +213,6 @@ kj::Promise<void> DurabilityWorkload::beforeStoreLoss() {
 
 void DurabilityWorkload::storeLoss() {
   main_->storeLoss();
-  mayFail_ = true;
   cluster_.expectLostWrites();
 }
 
@@ -206,12 +227,11 @@ kj::Promise<void> DurabilityWorkload::beforeNameLoss() {
 
 bool DurabilityWorkload::nameLoss() {
   if (!delaysNames()) return true;
-  mayFail_ = true;
   return main_->nameLoss();
 }
 
 kj::Promise<void> DurabilityWorkload::beforeFullDisk() {
-  mayFail_ = true;
+  hadFullDisk_ = true;
   return main_->beforeFullDisk();
 }
 
@@ -260,10 +280,9 @@ void DurabilityWorkload::finalCheck() {
 }
 
 void DurabilityWorkload::beforePowerCut() {
-  // These mounts survive it, so every run loses unsynced work at least once.
+  // These mounts survive it, so they have to repeat unsynced work in every run.
   lastBurst_ = runPrograms().eagerlyEvaluate(nullptr);
   cluster_.done(2 * kBurstMsMax, burst());
-  mayFail_ = true;
   cluster_.expectLostWrites();
 }
 

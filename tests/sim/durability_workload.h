@@ -1,15 +1,21 @@
 #pragma once
-// Checks that a loss takes only unsynced work (Y13), beside the main workload of a run. It has its own directory, and two mounts of
-// its own on the clients' machines. Its programs never pause for a loss: just before one, they work faster.
+// Checks that a mount which lives loses nothing, and that one which dies loses only unsynced work (S8, Y9). It runs beside the main
+// workload, with its own directory and two mounts of its own on the clients' machines. Its programs never pause for a loss: just
+// before one, they work faster.
 //
-// For each file, name and attribute it keeps two sets of states. `latest` holds if nothing has been lost; `allowed` has every
-// state since the last successful fsync. Whatever is read, on any mount, must be readable and allowed. A successful fsync
-// narrows `allowed` to `latest`. Only a failed fsync of that same file or directory, or the mount's death, widens `latest` again.
+// For each file, name and attribute it keeps two sets of states. `latest` has the result of all acknowledged calls; `allowed` has
+// every state since the last successful fsync. Whatever is read, on any mount, must be readable and allowed. It must also be the
+// latest, and no call may fail, whatever befalls the servers. There are these exceptions:
+//   - A mount's death widens `latest` to `allowed`, unless a successor recovers from it.
+//   - Once a session may have ended, other mounts and all names may show older states, and calls may fail. A file's own mount may
+//     lose its latest state only to a recovered copy.
+//   - Once a disk has been full, calls may fail and writes be lost.
 //
 // Thread: the simulator's. Owner: a run.
 // Invariant: each file and directory is used by one program, which makes one call at a time.
 
 #include "common/async/waiting.h"
+#include "fuse-client/vfs/recovery_table.h"
 #include "tests/sim/file_states.h"
 #include "tests/sim/workload.h"
 
@@ -69,8 +75,10 @@ class DurabilityWorkload final : public Workload {
 
   // --- durability_workload.cc
   Task<void> createTree();
-  void startMount(uint32_t i);
+  void startMount(uint32_t i, kj::Maybe<schema::ClientState::Reader> saved = nullptr);
+  void stopProcess(uint32_t i);
   void killMount(uint32_t i);
+  void crashAndRecover(uint32_t i);
   Task<void> program(uint32_t id);
   kj::Promise<void> runPrograms();
   kj::Promise<void> burst();
@@ -84,8 +92,9 @@ class DurabilityWorkload final : public Workload {
     return mounts_[mount].call(kj::mv(work));
   }
   std::string describe(uint32_t program, uint32_t mount, const std::string& what);
-  bool changed(const std::string& what, Errno err);    // it may fail only after a loss
+  bool changed(const std::string& what, Errno err);    // it may fail only if mayFail()
   bool succeeded(const std::string& what, Errno err);  // it must not fail
+  bool mayFail() const { return hasLostClients_ || hadFullDisk_; }
   bool delaysNames() const;
   void excuseFromPolicy(InodeId file);
 
@@ -98,6 +107,7 @@ class DurabilityWorkload final : public Workload {
   Task<void> changeSpace(uint32_t id, FileHandle handle);
   Task<bool> syncFile(uint32_t id, FileHandle handle);
   Task<void> checkFile(uint32_t id, uint32_t mount, std::string when);
+  Task<void> acceptLoss(uint32_t id, std::string what);  // It needs a recovered copy.
   Task<Outcome<std::string>> readFile(uint32_t mount, InodeId ino);
   Task<void> toggleSnapshot(uint32_t id);
   using Change = std::function<void(FileStates&)>;
@@ -113,7 +123,12 @@ class DurabilityWorkload final : public Workload {
   Task<void> syncDirectory(uint32_t mount, Directory& directory);
   Task<void> checkDirectory(uint32_t owner, uint32_t mount, Directory& directory, std::string when);
   Task<Outcome<uint64_t>> readItem(uint32_t mount, InodeId directory, std::string name);
-  using Effects = std::vector<std::pair<Item*, Values>>;
+  struct Effect {
+    Item* item;
+    Values latest;        // afterwards
+    Values allowed = {};  // These are possible too, if earlier changes were lost.
+  };
+  using Effects = std::vector<Effect>;
   Task<bool> changeItems(std::string what, Effects effects, kj::Promise<Errno> work);
 
   SimCluster& cluster_;
@@ -121,6 +136,7 @@ class DurabilityWorkload final : public Workload {
   PolicyAdmin* const admin_;  // null: no policies
   kj::Own<Workload> main_;
   SimRandom random_;
+  std::array<kj::Own<RecoveryTable>, kMounts> tables_;
   std::array<SimClient, kMounts> mounts_;
   InodeId fileDirectory_;
   std::array<File, kFiles> files_;
@@ -132,7 +148,7 @@ class DurabilityWorkload final : public Workload {
   uint64_t burstEndNs_ = 0;
   Signal burstBegins_;
   kj::Promise<void> lastBurst_ = nullptr;
-  bool mayFail_ = false;  // a loss or a full disk was announced
+  bool hadFullDisk_ = false;
   bool hasLostClients_ = false;
   bool stopping_ = false;
 };

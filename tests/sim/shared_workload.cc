@@ -107,7 +107,7 @@ void SharedWorkload::endRisk(uint32_t client, uint32_t file) {
 
 void SharedWorkload::writeResult(uint32_t client, uint32_t file, const std::string& what,
                                  Errno err) {
-  // Writes after a power cut can go with a block that it has damaged (Y10), if that is reported (Y11).
+  // Writes after a power cut can go with a block that it has damaged (Y3), if that is reported (Y11).
   result(client, what, err, true);
   if (err == Errno::IO && storesLost_) weakenFile(client, file);
 }

@@ -74,8 +74,7 @@ class SharedWorkload final : public Workload {
     uint32_t client = 0;
     bool done = false;  // acknowledged
     bool weak = false;
-    bool atRisk =
-        false;  // it follows a write that may be lost, and would be rolled back with it (Y13)
+    bool atRisk = false;  // it follows a write that may be lost, and would be lost with it (S8)
   };
 
   struct Piece {

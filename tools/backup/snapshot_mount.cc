@@ -26,7 +26,7 @@ Task<void> SnapshotMount::start(SnapshotPlace place, uint32_t deviceMinor) {
   // Nothing that users have stored can have this name, and hide the snapshot.
   std::string snapdir = kj::str(".snap-", kj::hex(env_.random.next())).cStr();
   ChildSpec spec{{programBeside("dfs-mount"), path_, "--foreground", "--config", "/dev/null",
-                  "--log-level", "error", "-o", "ro", "--snapdir", snapdir, "--subdir",
+                  "--log-level", "error", "-o", "ro,norecover", "--snapdir", snapdir, "--subdir",
                   place.directory + "/" + snapdir + "/" + place.snapshot},
                  true};
   for (auto& address : place.nameservers)

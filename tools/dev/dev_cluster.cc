@@ -388,7 +388,8 @@ void DevCluster::launchMount(Json& m) {
   std::error_code ec;
   fs::create_directories(path,
                          ec);  // a dead mount cannot even be looked at: dfs-mount cleans it up
-  run(m, {"dfs-mount", path, "-f", "--nameserver", nameServerAddresses()});
+  // Without a supervisor, the pid in cluster.json is the whole mount.
+  run(m, {"dfs-mount", path, "-f", "-o", "norecover", "--nameserver", nameServerAddresses()});
 }
 
 LocalDaemon DevCluster::daemonOf(const Json& m) const {

@@ -15,7 +15,7 @@ bool LeaseGrants::mayGrantToCreator(SessionId id, const InodeAttr& attr) {
   auto session = sessions_.find(id);
   bool wanted =
       attr.kind != schema::Kind::DIRECTORY || (session != nullptr && session->ownsDirectories);
-  // A retried create may come late, when others already use the inode (S6).
+  // A retried create may come late, when others already use the inode (X1).
   return wanted && leases_.table().mayGrant(attr.ino, id) && mayGrantUnasked(id, attr);
 }
 

@@ -15,6 +15,7 @@ Task<Errno> CommandPipeline::apply(CallOrigin caller, Rpc::ApplyParams::Reader p
 
   auto pending = kj::heap<PendingCommand>();
   refusal = co_await admission_.prepare(caller, command, *pending);
+  auto touched = pending->needs.free;
   if (refusal == Errno::OK) refusal = admission_.admit(caller, command, *pending);
   if (refusal != Errno::OK) {
     results.initOutcome().setErr(refusal);
@@ -24,12 +25,17 @@ Task<Errno> CommandPipeline::apply(CallOrigin caller, Rpc::ApplyParams::Reader p
   cluster_.noteClientChange();
   pending->invalidation = invalidate(id, params);
   results.setCount(pending->invalidation->count());
-  auto when = proposer_.durabilityOf(caller, command);
+  auto when =
+      unsynced_.isRepeatable(id, command) ? proposer_.durabilityOf(caller, command) : Durable::NOW;
   auto applied = co_await proposer_.propose(id, command, when, kj::mv(pending));
+  auto outcome = applied->outcome->getRoot<schema::Outcome>();
+  if (when == Durable::SOON && outcome.getErr() == Errno::OK) {
+    if (outcome.getIno() != 0) touched.emplace(outcome.getIno());
+    if (unsynced_.noteApplied(id, touched)) co_await replicator_.settled();
+  }
 
   kj::Own<LeaseTable::Hold> hold;
-  if (auto ino =
-          createdButLeasedToOther(id, command, applied->outcome->getRoot<schema::Outcome>())) {
+  if (auto ino = createdButLeasedToOther(id, command, outcome)) {
     // After a retry. The creator gets its file all the same.
     hold = co_await leases_.table().use(ino, id);
     co_await replicator_.confirm();  // S4: after the wait

@@ -6,6 +6,7 @@
 
 #include "nameserver/session/commands/command_proposer.h"
 #include "nameserver/session/commands/command_replies.h"
+#include "nameserver/session/commands/unsynced_commands.h"
 
 namespace dfs {
 
@@ -15,7 +16,8 @@ class CommandPipeline {
 
   CommandPipeline(Queries& queries, Replicator& replicator, RollbackDetector& cluster,
                   GracePeriod& grace, LeaseService& leases, ClientCaches& caches,
-                  CommandAdmission& admission, CommandProposer& proposer, CommandReplies& replies)
+                  CommandAdmission& admission, CommandProposer& proposer, CommandReplies& replies,
+                  UnsyncedCommands& unsynced)
       : queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
@@ -24,7 +26,8 @@ class CommandPipeline {
         caches_(caches),
         admission_(admission),
         proposer_(proposer),
-        replies_(replies) {}
+        replies_(replies),
+        unsynced_(unsynced) {}
   KJ_DISALLOW_COPY(CommandPipeline);
 
   Task<Errno> apply(CallOrigin caller, Rpc::ApplyParams::Reader params,
@@ -54,6 +57,7 @@ class CommandPipeline {
   CommandAdmission& admission_;
   CommandProposer& proposer_;
   CommandReplies& replies_;
+  UnsyncedCommands& unsynced_;
   uint64_t commandCount_ = 0;
 };
 

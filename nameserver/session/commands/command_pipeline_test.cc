@@ -27,8 +27,9 @@ struct PipelineAlone : GrantLayer {
   CommandProposer proposer{queries, replicator, stamper, table, holders,
                            leases,  barrier,    quotas,  holes, *tasks};
   CommandReplies replies{queries, pins, leases, caches, grants};
-  CommandPipeline pipeline{queries, replicator, cluster,  grace,  leases,
-                           caches,  admission,  proposer, replies};
+  UnsyncedCommands unsynced{queries, replicator, stamper, table, grace, holders, leases};
+  CommandPipeline pipeline{queries, replicator, cluster,  grace,   leases,
+                           caches,  admission,  proposer, replies, unsynced};
 };
 
 TEST(CommandAdmission, ANameIsReservedWhileItsCommandIsInFlight) {

@@ -2,7 +2,7 @@
 // The last stage of CommandPipeline: adds attributes, leases and the right to cache to an outcome.
 //
 // Thread: the loop's. Owner: Sessions, for one term.
-// Invariant: these come from the current state, because the outcome of a retry may be old (S6).
+// Invariant: these come from the current state, because the outcome of a retry may be old (X1).
 
 #include "nameserver/session/calls/lease_grants.h"
 #include "nameserver/session/commands/command_admission.h"

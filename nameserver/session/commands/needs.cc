@@ -4,6 +4,7 @@
 #include "common/posix/command_traits.h"
 #include "common/posix/xattr.h"
 #include "nameserver/meta/history/past_queries.h"
+#include "nameserver/session/base/session_table.h"
 
 namespace dfs {
 namespace {
@@ -43,6 +44,11 @@ Errno checkClientCommand(schema::Command::Reader command, SessionId session) {
     }
   }
   return bytes > kEntryBytesMax - 4096 ? Errno::INVAL : Errno::OK;
+}
+
+bool maySucceed(const LiveSession& successor, const LiveSession* predecessor) {
+  if (predecessor == nullptr || predecessor->ending || predecessor == &successor) return false;
+  return predecessor->machine ? predecessor->machine == successor.machine : !successor.restrictions;
 }
 
 Needs needsOf(Queries& queries, schema::Command::Reader command) {

@@ -26,6 +26,8 @@ namespace dfs {
 
 using NameKey = std::pair<InodeId, std::string>;
 
+struct LiveSession;
+
 struct Needs {
   std::set<InodeId> free;
   std::set<NameKey> names;
@@ -36,6 +38,8 @@ struct Needs {
 
 Errno checkClientCommand(schema::Command::Reader command, SessionId session);
 // INVAL: not a command that a client may send, not its own, or too large for the log.
+bool maySucceed(const LiveSession& successor, const LiveSession* predecessor);
+// The successor may send commands in the name of that session, whose process has crashed (U8).
 Needs needsOf(Queries& queries, schema::Command::Reader command);
 std::vector<Touched> touchedNow(Queries& queries, schema::Command::Reader command);
 // What clients must drop from their caches before it is applied.

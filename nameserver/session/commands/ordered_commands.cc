@@ -21,11 +21,6 @@ Errno checkOrdered(capnp::List<schema::Session::Ordered>::Reader commands, Sessi
   return Errno::OK;
 }
 
-bool maySucceed(const LiveSession& successor, const LiveSession* predecessor) {
-  if (predecessor == nullptr || predecessor->ending || predecessor == &successor) return false;
-  return predecessor->machine ? predecessor->machine == successor.machine : !successor.restrictions;
-}
-
 }  // namespace
 
 struct OrderedCommands::Batch {
@@ -71,6 +66,9 @@ Task<Errno> OrderedCommands::applyInOrder(CallOrigin caller, Rpc::ApplyInOrderPa
   auto done = co_await apply(caller, commands, params.getKeepTimes(), kj::mv(publish));
   if (published) co_await kj::mv(*published);
   if (done->isTooOld) co_return Errno::AGAIN;
+  auto touched = done->touched;
+  touched.insert(done->created.begin(), done->created.end());
+  if (unsynced_.noteApplied(id, touched)) co_await replicator_.settled();
   done->tellRefusals(results);
   results.setCount(caches_.watches().count(id));
   results.setIndex(queries_.moment().index);
@@ -84,6 +82,7 @@ Task<Errno> OrderedCommands::takeOver(CallOrigin caller, Rpc::TakeOverParams::Re
   auto commands = params.getCommands();
   SessionId sender(commands.size() == 0 ? 0 : commands[0].getCommand().getRequest().getClient());
   if (auto refusal = checkOrdered(commands, sender); refusal != Errno::OK) co_return refusal;
+  if (params.getFiles().size() > kReservedFilesMax) co_return Errno::INVAL;
   co_await replicator_.confirm();
   auto& successor = sessions_.current(caller);
   std::set<SessionId> predecessors;
@@ -101,13 +100,36 @@ Task<Errno> OrderedCommands::takeOver(CallOrigin caller, Rpc::TakeOverParams::Re
   }
   successor.predecessors.assign(predecessors.begin(), predecessors.end());
   if (successor.reclaimed->isOpen()) successor.reclaimed = kj::heap<Gate>();
-  if (!sender) co_return Errno::OK;
-  auto done = co_await apply(origin, commands, false, []() {});
-  // The state machine refuses the commands of a session that has ended meanwhile.
-  if (!maySucceed(sessions_.current(caller), sessions_.find(sender))) co_return Errno::STALE;
-  done->tellRefusals(results);
-  results.setIndex(queries_.moment().index);
+  if (sender) {
+    auto done = co_await apply(origin, commands, false, []() {});
+    // The state machine refuses the commands of a session that has ended meanwhile.
+    if (!maySucceed(sessions_.current(caller), sessions_.find(sender))) co_return Errno::STALE;
+    done->tellRefusals(results);
+    results.setIndex(queries_.moment().index);
+  }
+  reserveFiles(caller.session, predecessors, params.getFiles(), results);
   co_return Errno::OK;
+}
+
+void OrderedCommands::reserveFiles(SessionId successor, const std::set<SessionId>& predecessors,
+                                   capnp::List<uint64_t>::Reader files,
+                                   Rpc::TakeOverResults::Builder results) {
+  // A lone name server that has restarted knows no holders, but it has granted nothing either.
+  auto isAwaited = [this](SessionId id) { return grace_.awaits(id); };
+  bool trustsClaims = !holders_.active() && std::ranges::any_of(predecessors, isAwaited);
+  auto confinement = leases_.confinementOf(successor);
+  auto& table = leases_.table();
+  std::vector<uint64_t> reserved;
+  for (auto number : files) {
+    InodeId ino(number);
+    auto owner = table.holderOrReserver(ino);
+    bool wasHeld = owner ? owner == successor || predecessors.contains(owner)
+                         : trustsClaims && (!confinement || confinement->lease(ino) == Errno::OK);
+    if (!wasHeld) continue;
+    table.reserveFor(ino, successor);
+    reserved.push_back(number);
+  }
+  results.setReserved(kj::arrayPtr<const uint64_t>(reserved.data(), reserved.size()));
 }
 
 bool OrderedCommands::acceptsInherited(SessionId sender) {

@@ -26,7 +26,7 @@ class OrderedCommands {
   OrderedCommands(Queries& queries, Replicator& replicator, RollbackDetector& cluster,
                   Stamper& stamper, SessionTable& sessions, GracePeriod& grace, Holders& holders,
                   LeaseService& leases, ClientCaches& caches, QuotaAdmission& quotas,
-                  CommandPipeline& pipeline, kj::TaskSet& tasks)
+                  CommandPipeline& pipeline, UnsyncedCommands& unsynced, kj::TaskSet& tasks)
       : queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
@@ -38,6 +38,7 @@ class OrderedCommands {
         caches_(caches),
         quotas_(quotas),
         pipeline_(pipeline),
+        unsynced_(unsynced),
         tasks_(tasks) {}
   KJ_DISALLOW_COPY(OrderedCommands);
 
@@ -55,6 +56,8 @@ class OrderedCommands {
   Task<kj::Own<Batch>> apply(CallOrigin sender, Commands commands, bool keepsTimes,
                              kj::Function<void()> whenAllProposed);
   bool acceptsInherited(SessionId sender);
+  void reserveFiles(SessionId successor, const std::set<SessionId>& predecessors,
+                    capnp::List<uint64_t>::Reader files, Rpc::TakeOverResults::Builder results);
   Task<void> addRestricted(CallOrigin sender, Commands commands, Batch& batch);
   void addAdmitted(SessionId id, Commands commands, Batch& batch);
   bool add(SessionId id, Rpc::Ordered::Reader one, Batch& batch);  // false: a lease is missing
@@ -75,6 +78,7 @@ class OrderedCommands {
   ClientCaches& caches_;
   QuotaAdmission& quotas_;
   CommandPipeline& pipeline_;
+  UnsyncedCommands& unsynced_;
   kj::TaskSet& tasks_;
   uint64_t commandCount_ = 0;
   std::set<SessionId> restrictedInFlight_;

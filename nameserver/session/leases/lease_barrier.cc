@@ -18,6 +18,8 @@ constexpr size_t kRecallsAtOnce = kCallsPerSessionMax / 4;
 // Leased files may be moved into a tree faster than they are recalled. After so many rounds the
 // whole cluster is drained instead.
 constexpr uint32_t kDrainRoundsMax = 16;
+// A session with interrupted writes asks for their files at once, or when its takeover has ended.
+constexpr uint64_t kReplayBeginsWithinMs = 5'000, kReplayPollMs = 10;
 constexpr uint32_t kEntriesPerPage = 64;
 
 class TreeMembers {
@@ -62,6 +64,14 @@ std::optional<std::vector<InodeId>> directoriesIn(Queries& queries, InodeId top,
     }
   }
   return directories;
+}
+
+Task<void> awaitHolders(Clock& clock, LeaseTable& leases, std::vector<InodeId> inos) {
+  // Resolves when each of these files has been taken again, or has lost its reservation.
+  for (auto ino : inos) {
+    while (leases.holderOrReserver(ino) != leases.holder(ino))
+      co_await clock.timer().afterDelay(kReplayPollMs * kj::MILLISECONDS);
+  }
 }
 
 }  // namespace
@@ -166,10 +176,18 @@ Task<Outcome<uint64_t>> LeaseBarrier::drainAndPropose(InodeId top, CommandMessag
   Closures closures;
   auto untilMs = env_.clock.bootMs() + kDrainMs;
   kj::Maybe<kj::Promise<OutcomeMessage>> proposed;
+  bool hasAwaitedReplays = false;
   for (uint32_t round = 0; proposed == nullptr; ++round) {
     if (round == kDrainRoundsMax) top = kRootInode;
     bool drained = co_await drainWithBreaks(top, closures, untilMs);
     if (!drained) co_return Errno::BUSY;
+    if (auto files = suspendedIn(top); !files.empty() && !std::exchange(hasAwaitedReplays, true)) {
+      // Their writes can be replayed unless they are stuck, and the next round shows that (S8).
+      closures.clear();
+      co_await endsWithin(kReplayBeginsWithinMs, awaitHolders(env_.clock, leases_, kj::mv(files)));
+      untilMs = env_.clock.bootMs() + kDrainMs;
+      continue;
+    }
     ++pausing_;
     KJ_DEFER(--pausing_; changed_.wake());
     while (moving_ > 0) co_await changed_.next();

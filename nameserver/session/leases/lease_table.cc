@@ -275,7 +275,28 @@ void LeaseTable::released(InodeId ino, SessionId session, uint64_t sequence, boo
   if (entry->recall.sinceMs != 0) contention_.recalled(ino, session, now());
   clearHolder(ino, *entry);
   isSuspended ? suspend(ino, session) : endSuspension(ino);
+  passToHeir(ino);
   pump(ino);
+}
+
+void LeaseTable::reserveFor(InodeId ino, SessionId session) {
+  heirs_[ino] = session;
+  if (holder(ino)) return;
+  entries_[ino].reservedFor = SessionId();
+  passToHeir(ino);
+}
+
+void LeaseTable::passToHeir(InodeId ino) {
+  auto heir = heirs_.extract(ino);
+  if (!heir) return;
+  endSuspension(ino);
+  suspend(ino, heir.mapped());
+}
+
+SessionId LeaseTable::holderOrReserver(InodeId ino) {
+  auto* entry = find(ino);
+  if (entry == nullptr) return {};
+  return entry->holder ? entry->holder : entry->reservedFor;
 }
 
 void LeaseTable::suspend(InodeId ino, SessionId session) {
@@ -339,6 +360,7 @@ void LeaseTable::presume(InodeId ino, SessionId session) {
 }
 
 void LeaseTable::endSession(SessionId session) {
+  std::erase_if(heirs_, [session](auto& one) { return one.second == session; });
   for (auto next = suspended_.begin(); next != suspended_.end();) {
     auto [ino, owner] = *next++;
     if (owner == session) endReservation(ino, session);
@@ -348,6 +370,7 @@ void LeaseTable::endSession(SessionId session) {
     KJ_ASSERT(entry != nullptr && entry->holder == session, "a lease without its inode", ino);
     clearHolder(ino, *entry);
     endSuspension(ino);
+    passToHeir(ino);
     pump(ino);
   }
 }

@@ -112,6 +112,9 @@ class LeaseTable {
   void suspend(InodeId ino, SessionId session);
   // Notes that the session has writes to replay, or may soon have. If nobody holds the file, it is
   // reserved as by such a release. The call is ignored if another session holds the file.
+  void reserveFor(InodeId ino, SessionId session);
+  // Reserves the file for the successor of a crashed process (U8), now or when its lease ends.
+  SessionId holderOrReserver(InodeId ino);
   void endReservation(InodeId ino, SessionId session);
   bool isReserved(InodeId ino, SessionId session);
   std::set<SessionId> blockingReservers();  // those for whose reserved files a request waits
@@ -190,6 +193,7 @@ class LeaseTable {
   void setHolder(InodeId ino, Entry& entry, SessionId session, uint64_t sequence);
   void clearHolder(InodeId ino, Entry& entry);
   void endSuspension(InodeId ino);
+  void passToHeir(InodeId ino);  // REQUIRES: nobody holds it.
   void wantRecall(InodeId ino, Entry& entry);
   void sendRecall(InodeId ino, Entry& entry);
   Entry* find(InodeId ino);
@@ -204,6 +208,7 @@ class LeaseTable {
   std::set<InodeId> recalled_;  // those somebody waits for
   std::multiset<InodeId> wantedEvenIfStuck_;
   std::map<InodeId, SessionId> suspended_;
+  std::map<InodeId, SessionId> heirs_;  // These files are reserved for them when their leases end.
   Contention contention_;
 };
 

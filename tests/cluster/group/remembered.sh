@@ -7,7 +7,7 @@
 up --nameservers 1 --stores 1 --mounts 1
 first=$(of name1 address)
 mkdir "$ROOT/m"
-mount_by_first() { "$DFS_MOUNT" "$ROOT/m" --nameserver "$first" --log-file "$ROOT/c/log/m.log"; }
+mount_by_first() { "$DFS_MOUNT" "$ROOT/m" --nameserver "$first" -o norecover --log-file "$ROOT/c/log/m.log"; }
 mount_by_first
 echo text > "$ROOT/m/f"
 [ ! -e "$DFS_STATE_DIR" ] || fail "a single name server is remembered"

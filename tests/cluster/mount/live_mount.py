@@ -36,13 +36,15 @@ def cluster(*args):
 
 @contextlib.contextmanager
 def stopped_stores():
-    for store in 'store1', 'store2':
-        cluster('dev', 'stop', store)
+    # A child process would close its copies of our descriptors, and so wait for files that are being replayed.
+    pids = [store['pid'] for store in json.loads((ROOT / 'c/cluster.json').read_text())['stores']]
+    for pid in pids:
+        os.kill(pid, signal.SIGSTOP)
     try:
         yield
     finally:
-        for store in 'store1', 'store2':
-            cluster('dev', 'cont', store)
+        for pid in pids:
+            os.kill(pid, signal.SIGCONT)
 
 
 def remount(*args, **how):
@@ -80,7 +82,7 @@ def lock_waits():
 
 
 class LiveMount(unittest.TestCase):
-    options = 'max_read=65536'
+    options = 'max_read=65536,norecover'
 
     def setUp(self):
         self.other = ROOT / 'c/mount1' / self.id()

@@ -6,7 +6,7 @@ m=$ROOT/m
 mkdir "$m" "$M1/old" "$M1/new"
 for directory in old new; do echo $directory > "$M1/$directory/report"; done
 start_mount() { # SUBDIRECTORY
-  "$DFS_MOUNT" "$m" --nameserver "$(member nameservers address)" --subdir "$1" --log-file "$ROOT/m.log"
+  "$DFS_MOUNT" "$m" --nameserver "$(member nameservers address)" --subdir "$1" -o norecover --log-file "$ROOT/m.log"
   pid=$(pid_of_mount "$m") note=/run/dfs/mounts/$(stat -c %d "$m").json
 }
 

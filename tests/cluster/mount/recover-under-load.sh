@@ -14,7 +14,7 @@ rm "$M1/clean"
 
 transact() {
   postgres pgbench -n -c 2 -t 10 && return
-  postgres psql -Xc CHECKPOINT || postgres pg_ctl status -D "$M1/pg" || start_postgres # a checkpoint finds the loss
+  postgres psql -Xc CHECKPOINT || postgres pg_ctl status -D "$M1/pg" || start_postgres # a call that was in progress has failed
   return 1
 }
 append() { # MOUNT

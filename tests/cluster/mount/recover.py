@@ -36,7 +36,7 @@ class Recover(LiveMount):
     def setUp(self):
         with socket.create_server(('127.0.0.1', 0)) as unused:
             self.address = '%s:%d' % unused.getsockname()
-        self.options = f'recover,http={self.address}'
+        self.options = f'http={self.address}'
         super().setUp()
         self.supervisor = int(stat_of(self.pid)[1])
 
@@ -107,60 +107,52 @@ class Recover(LiveMount):
                 (self.other / name).write_text(text)
             self.assertEqual((os.pread(file.fileno(), 99, 0), (MOUNT / f'closed {text}').read_text()), (text.encode(), text))
 
-    def test_lost_writes_fail_their_descriptors_and_the_next_fsync(self):
-        (MOUNT / 'base/5').mkdir(parents=True)
-        file, closed, table = (self.synced(name) for name in ('open\nfile', 'closed', 'base/5/1259'))
-        self.synced('good').close()
-        for one in file, closed, table:
-            os.pwrite(one.fileno(), b'lost', 8 << 20)
+    def test_unsynced_writes_survive(self):
+        file, closed = self.synced('open'), self.synced('closed')
+        unnamed = self.open(os.open(MOUNT, os.O_TMPFILE | os.O_RDWR))
+        data = os.urandom(3 << 20)
+        descriptors = int(self.directory('/proc/self/fd').name)
+        for one in file, closed, unnamed:
+            os.pwrite(one.fileno(), b'early', 6)
         closed.close()
-        table.close()
+        with stopped_stores():
+            self.crash()
+            self.crash()
+        for number in range(20):
+            (MOUNT / f'new{number}').write_bytes(data[:number * 150_000])
+        os.utime(MOUNT / 'new1', (1, 1))
+        file.write(b'EARLY')
         self.crash()
-        for name in 'open.+file', 'closed':
-            self.assertRegex(LOG.read_text(), f'writes were lost.*{MOUNT}/{name}')
-        for step in lambda: None, remount, self.crash:
-            step()
-            self.assertEqual(((MOUNT / 'open\nfile').read_text(), (MOUNT / 'closed').read_text()), ('synced', 'synced'))
-            self.fails(os.pread, file.fileno(), 3, 0)
-            self.fails(file.write, b'more')
-            self.fails(file.truncate, 0)
-            self.fails(os.fsync, file)
-            self.fails((MOUNT / 'base/5/1259').read_text)
-        self.fails(file.close)
-        root = os.open(MOUNT, os.O_RDONLY)
-        self.addCleanup(os.close, root)
-        self.fails(os.fsync, root)
-        os.fsync(root)
-        self.assertEqual(subprocess.run(['sync', MOUNT / 'closed'], stderr=subprocess.DEVNULL, **USER).returncode, 1)
-        self.fails(os.rename, MOUNT / 'closed', MOUNT / 'good')
-        for name in 'closed', 'base/5/1259':
-            again = self.open(MOUNT / name, 'r+b')
-            self.fails(os.fsync, again)
-            os.fsync(again)
-            self.assertEqual(again.read(), b'synced')
-
-    def test_a_close_does_not_keep_a_loss_from_the_next_sync_of_the_mount(self):
-        file = self.synced('file')
-        file.write(b'lost')
-        self.crash()
-        self.fails(file.close)  # which shells ignore
-        remount()
-        dfs('sync', MOUNT, code=1)
-        remount()
+        os.link(str(unnamed.fileno()), MOUNT / 'linked', src_dir_fd=descriptors)
+        for top in self.other, MOUNT:
+            found = [(top / name).read_bytes() for name in ('open', 'closed', 'linked')]
+            self.assertEqual(found, [b'syncedEARLY', b'syncedearly', bytes(6) + b'early'])
+            for number in range(20):
+                self.assertTrue((top / f'new{number}').read_bytes() == data[:number * 150_000], number)
+            self.assertEqual((top / 'new1').stat().st_mtime, 1)
+        os.fsync(file)
         dfs('sync', MOUNT)
 
-    def test_a_temporary_file_that_lost_writes_gets_no_name(self):
-        lost, intact = (self.open(os.open(MOUNT, os.O_TMPFILE | os.O_RDWR)) for _ in range(2))
-        for file in lost, intact:
-            file.write(b'data')
-        os.fsync(intact)
-        descriptors = int(self.directory('/proc/self/fd').name)
-        for _ in range(2):
-            self.crash()
-            self.fails(lambda: os.link(str(lost.fileno()), MOUNT / 'lost', src_dir_fd=descriptors))
-        self.fails(lost.close)
-        os.link(str(intact.fileno()), MOUNT / 'intact', src_dir_fd=descriptors)
-        self.assertEqual((self.other / 'intact').read_text(), 'data')
+    def test_the_trash_gets_unsynced_writes(self):
+        self.synced('first').close()
+        (MOUNT / 'removed').write_text('unsynced')
+        os.unlink(MOUNT / 'removed')
+        self.crash()
+        dfs('sync', MOUNT)
+        dfs('trash', 'restore', self.other / 'removed')
+        self.assertEqual((self.other / 'removed').read_text(), 'unsynced')
+
+    def test_the_journal_stays_within_its_memory_and_returns_it(self):
+        def journal_bytes():
+            descriptors = pathlib.Path(f'/proc/{self.supervisor}/fd').iterdir()
+            return max(fd.stat().st_blocks * 512 for fd in descriptors if 'dfs-journal' in os.readlink(fd))
+        file, most = self.open(MOUNT / 'large'), 0
+        for _ in range(300):
+            file.write(bytes(700_000))
+            most = max(most, journal_bytes())
+        self.assertLessEqual(most, 68 << 20)  # a quarter of the default, and the writes that find it full
+        self.assertGreater(most, 0)
+        until(lambda: journal_bytes() == 0)
 
     def lock_more_than_a_successor_reclaims(self, file):
         for byte in range(65):
@@ -176,7 +168,7 @@ class Recover(LiveMount):
         fcntl.flock(pid_file, fcntl.LOCK_EX)
         waiter = subprocess.Popen(['flock', self.other / 'pid', 'true'])
         self.crash()
-        pid_file.write(b'lost')
+        pid_file.write(b'kept')
         self.crash()
         fcntl.lockf(self.open(self.other / 'unlocked'), fcntl.LOCK_EX | fcntl.LOCK_NB)
         for lock, file in zip((fcntl.lockf, fcntl.flock), files):
@@ -187,13 +179,12 @@ class Recover(LiveMount):
             lock(theirs, fcntl.LOCK_EX | fcntl.LOCK_NB)
             self.assertEqual(theirs.read(), b'synced on')
         self.assertIsNone(waiter.poll())
-        self.fails(pid_file.close)
-        self.assertEqual(waiter.wait(60), 0)
+        pid_file.close()
+        self.assertEqual((waiter.wait(60), (self.other / 'pid').read_text()), (0, 'kept'))
 
-    def test_an_idle_database_in_wal_mode_goes_on(self):
+    def test_a_database_in_wal_mode_goes_on(self):
         database = self.enterContext(contextlib.closing(sqlite3.connect(MOUNT / 'db', isolation_level=None)))
         database.executescript('PRAGMA journal_mode=WAL; CREATE TABLE t(n); INSERT INTO t VALUES (1)')
-        dfs('sync', MOUNT)
         self.crash()
         database.execute('INSERT INTO t VALUES (2)')
         self.assertEqual(database.execute('SELECT n FROM t').fetchall(), [(1,), (2,)])
@@ -212,12 +203,10 @@ class Recover(LiveMount):
         self.fails(file.write, b'x')
         self.fails(file.close)
         fcntl.lockf(self.open(MOUNT / 'records'), fcntl.LOCK_EX)
-        self.assertRaises(sqlite3.OperationalError, database.execute, 'COMMIT')
+        database.execute('COMMIT')
         database.close()
-        subprocess.run(['sync', MOUNT / 'db-journal'], stderr=subprocess.DEVNULL)
-        with contextlib.closing(sqlite3.connect(MOUNT / 'db', isolation_level=None)) as database:
-            database.execute('INSERT INTO t VALUES (2)')
-            self.assertEqual(database.execute('SELECT n FROM t').fetchall(), [(2,)])
+        with contextlib.closing(sqlite3.connect(self.other / 'db', isolation_level=None)) as database:
+            self.assertEqual(database.execute('SELECT n FROM t').fetchall(), [(1,)])
 
     def test_changes_that_have_returned_are_in_force_at_once(self):
         (MOUNT / 'tree').mkdir()
@@ -236,7 +225,7 @@ class Recover(LiveMount):
         dfs('sync', MOUNT)
         self.assertEqual(len(os.listdir(MOUNT / 'tree')), 60)
 
-    def test_reads_and_lock_waits_are_repeated_and_appends_are_not(self):
+    def test_reads_and_lock_waits_are_repeated_and_an_append_fails_but_happens_once(self):
         (self.other / 'file').write_text('late')
         holder = self.open(self.other / 'lock')
         fcntl.flock(holder, fcntl.LOCK_EX)
@@ -251,8 +240,10 @@ class Recover(LiveMount):
             killed.kill()
             killed.wait(60)
         holder.close()
-        self.assertEqual((reading.result(), waiter.wait(60), (self.other / 'log').read_text()), (b'late', 0, 'synced'))
-        self.fails(log.close)
+        self.assertEqual((reading.result(), waiter.wait(60), (self.other / 'log').read_text()), (b'late', 0, 'syncedonce'))
+        self.fails(log.write, b'once')  # After a split write a program would repeat its rest, unaware of the error.
+        self.fails(os.fsync, log)
+        log.write(b'more')
 
     def test_dirty_pages_under_a_lost_lock_are_lost_writes(self):
         self.synced('good').close()
@@ -276,6 +267,7 @@ class Recover(LiveMount):
                 with open('/proc/self/mem', 'r+b', 0) as memory:  # an error, where a plain store could get SIGBUS
                     os.pwrite(memory.fileno(), b'stale', ctypes.addressof(ctypes.c_char.from_buffer(old_mapping)))
         self.assertEqual((seen, (self.other / 'mapped').read_text()), (b'theirs', 'theirs'))
+        self.assertIn('not everything was saved', dfs('umount', MOUNT, code=1))
 
     def test_a_thread_that_outlives_the_crash_holds_up_nobody(self):
         (self.other / 'empty').touch()
@@ -294,13 +286,14 @@ class Recover(LiveMount):
         until(lambda: not os.path.exists(f'/proc/{stuck}'))
         self.fails(locked.close)
 
-    def test_an_unmount_before_the_recovery_reports_the_loss(self):
+    def test_an_unmount_before_the_recovery_saves_the_writes(self):
         os.kill(self.supervisor, signal.SIGSTOP)
-        (MOUNT / 'file').write_text('lost')
+        (MOUNT / 'file').write_text('unsynced')
         os.kill(self.pid, signal.SIGKILL)
         threading.Timer(0.3, os.kill, (self.supervisor, signal.SIGCONT)).start()
         until(lambda: stat_of(self.pid)[0] == 'Z')
-        self.assertIn('not everything was saved', dfs('umount', MOUNT, code=1))
+        dfs('umount', MOUNT)
+        self.assertEqual((self.other / 'file').read_text(), 'unsynced')
 
     def test_a_crash_during_a_remount_returns_to_the_previous_program(self):
         newer = shutil.copy(PROGRAM, ROOT / 'bin/newer')

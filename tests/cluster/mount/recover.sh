@@ -1,5 +1,5 @@
 #!/bin/bash
-# A mount with `-o recover` comes back after a crash, and hides no loss: recover.py has the claims. Arguments select tests.
+# By default a mount comes back after a crash, and loses no write: recover.py has the claims. Arguments select tests.
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../lib.sh"
 up --stores 2 --mounts 1 --replicas 2

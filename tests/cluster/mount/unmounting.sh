@@ -8,7 +8,7 @@ mkdir "$m" "$ROOT/files"
 for i in $(seq 50); do head -c 30000 /dev/urandom > "$ROOT/files/$i"; done
 mounted() { [ -n "$(findmnt -n -t fuse.dfs,fuseblk.dfs --nocanonicalize --mountpoint "$m")" ]; }
 start_mount() {
-  "$DFS_MOUNT" "$m" --nameserver "$(member nameservers address)" --log-file "$ROOT/m.log"
+  "$DFS_MOUNT" "$m" --nameserver "$(member nameservers address)" -o norecover --log-file "$ROOT/m.log"
   pid=$(pid_of_mount "$m")
 }
 

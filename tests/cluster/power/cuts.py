@@ -179,7 +179,7 @@ class Series:
         cluster = self.cluster
         if client_died:
             retry(cluster.mount.start)
-        models = {directory: self.model_of(directory) for directory in self.synced}
+        models = {directory: self.model_of(directory, client_died) for directory in self.synced}
         with cluster.without_caches() as fresh:
             found = self.judge(models, fresh)
             self.shape.check(fresh)
@@ -191,11 +191,15 @@ class Series:
         cluster.await_health()
         cluster.await_clean_fsck()
 
-    def model_of(self, directory):
+    def model_of(self, directory, client_died):
         model = DirectoryModel(self.synced[directory])
         for call, returned in calls_in(self.record_of(directory).read_text()):
+            if not returned and not client_died:
+                raise Failure(f'{directory}: {call} has failed, although the client has survived')
             model.follow(call, returned)
             self.counts['calls' if returned else 'calls that failed or did not return'] += 1
+        if not client_died:
+            model.sync_all()
         return model
 
     def judge(self, models, mount):

@@ -209,7 +209,8 @@ class Mount:
     def start(self):
         with open(self.cluster.logs / f'{self.path.name}.log', 'a') as log:
             self.process = subprocess.Popen(
-                [BUILD / 'fuse-client/dfs-mount', self.path, '-f', '--config', '/dev/null', '--nameserver', self.cluster.addresses()],
+                [BUILD / 'fuse-client/dfs-mount', self.path, '-f', '--config', '/dev/null', '-o', 'norecover',
+                 '--nameserver', self.cluster.addresses()],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         wait_until(f'{self.path.name} is mounted', lambda: is_mounted(self.path) or self.process.poll() is not None)
         if self.process.poll() is not None:

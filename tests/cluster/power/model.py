@@ -1,8 +1,10 @@
 """What a directory may hold after a power cut, given a record of the calls that were made in it.
 
-A change is durable if it has returned, and the next fsync of its file has succeeded; for a name, that of the directory. Any other
-change may have been lost, also after a later fsync: a loss is reported once. So the size of a file and each of its bytes must be the
-synced one or one that was written later, and each name must lead to the synced file or to a later one.
+If the client has survived, every change that has returned must be there, as if each had been synced.
+
+Otherwise a change is durable if it has returned, and the next fsync of its file has succeeded; for a name, that of the directory. Any
+other change may have been lost, also after a later fsync: a loss is reported once. So the size of a file and each of its bytes must be
+the synced one or one that was written later, and each name must lead to the synced file or to a later one.
 """
 import json
 import random
@@ -113,6 +115,12 @@ class DirectoryModel:
             earlier = set() if succeeded and returned else self.names.get(name, {None})
             self.names[name] = earlier | {file}
         self.unsynced = []
+
+    def sync_all(self):
+        """The client has survived, so it has repeated whatever the servers lost."""
+        for file in self.files.values():
+            file.sync(succeeded=True)
+        self._sync(succeeded=True)
 
     def objections_to(self, found):
         """found: by name, the contents, or the OSError of reading them."""

@@ -21,7 +21,7 @@ def failed(call):
 
 
 class Checker(unittest.TestCase):
-    def judge(self, calls, accepted, rejected, end=''):
+    def judge(self, calls, accepted, rejected, end='', survived=False):
         """Each outcome is the contents of f, or the whole directory."""
         record = ''.join(f'{json.dumps(call)}\n{json.dumps(call.get("result", "ok"))}\n' for call in calls) + end
         for outcomes, is_bad in (accepted, False), (rejected, True):
@@ -29,6 +29,8 @@ class Checker(unittest.TestCase):
                 model = DirectoryModel({'f': OLD})
                 for call, returned in calls_in(record):
                     model.follow(call, returned)
+                if survived:
+                    model.sync_all()
                 objections = model.objections_to(outcome if isinstance(outcome, dict) else {'f': outcome})
                 self.assertEqual(bool(objections), is_bad, f'outcome {number}: {objections}')
 
@@ -67,6 +69,11 @@ class Checker(unittest.TestCase):
 
     def test_an_unsynced_rename_leaves_one_whole_file(self):
         self.judge(REPLACE, [OLD, NEW, {'f': OLD, 't': NEW}], [{}, {'t': NEW}, b'', NEW + OLD[6000:]])
+
+    def test_a_client_that_survives_loses_nothing(self):
+        self.judge([APPEND], [OLD + NEW], [OLD, (OLD + NEW)[:12288]], survived=True)
+        self.judge([OVERWRITE], [OVERWRITTEN], [OLD, OVERWRITTEN[:3333] + OLD[3333:]], survived=True)
+        self.judge(REPLACE, [NEW], [OLD, {'f': OLD, 't': NEW}], survived=True)
 
     def test_a_synced_rename_holds(self):
         self.judge([*REPLACE, FSYNC_DIRECTORY], [NEW], [OLD, {'f': NEW, 't': NEW}])

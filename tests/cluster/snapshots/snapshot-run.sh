@@ -62,7 +62,7 @@ done
 ends_with 1 "$lost" run_below "rmdir $M2/above/dir; ls $M1/above/dir || true"
 ends_with 1 "$lost" run_below "mount --bind $M2 $M1"
 mkdir "$ROOT/doomed"
-"$DFS_MOUNT" "$ROOT/doomed" --nameserver "$(member nameservers address)" --log-file "$ROOT/c/log/doomed.log"
+"$DFS_MOUNT" "$ROOT/doomed" --nameserver "$(member nameservers address)" -o norecover --log-file "$ROOT/c/log/doomed.log"
 ends_with 1 "$lost" "$DFS" snapshot run "$ROOT/doomed/above/dir" -- sh -c \
   "kill -9 $(pid_of_mount "$ROOT/doomed"); while ls $ROOT/doomed/above/dir; do sleep 0.1; done"
 equal "$(fields .name snapshot ls "$M1")" ""

@@ -160,8 +160,7 @@ TEST(ConversionHistories, J3AFileThatGrowsSlowlyMovesWithItsHoles) {
   EXPECT_TRUE(c.settlesAt(0, 1));
 }
 
-TEST(ConversionHistories, J3APowerCutAroundTheMoveLosesNothingSilently) {
-  uint32_t intact = 0, reported = 0;
+TEST(ConversionHistories, J3APowerCutAroundTheMoveLosesNothing) {
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     SCOPED_TRACE(seed);
     HybridHistory c(HybridHistory::hybrid(), seed);
@@ -173,19 +172,13 @@ TEST(ConversionHistories, J3APowerCutAroundTheMoveLosesNothingSilently) {
     ASSERT_EQ(c.put(file, 0, c.kPiece), Errno::OK);
     c.pass(100);
     if (seed % 4 == 0) cut(0);
-    auto err = c.put(file, c.kPiece, kSmallFileBytes);
+    EXPECT_EQ(c.put(file, c.kPiece, kSmallFileBytes), Errno::OK);
     c.pass(seed);
     if (seed % 4 != 0) cut(seed % 4 == 1 ? 1 : 0);
     c.expectLostWrites();
-    if (c.sync(file) != Errno::OK || err != Errno::OK) {
-      ++reported;
-      continue;
-    }
-    ++intact;
+    EXPECT_EQ(c.sync(file), Errno::OK);
     EXPECT_TRUE(c.isIntact(file));
   }
-  EXPECT_GT(intact, 0U);
-  EXPECT_GT(reported, 0U);
 }
 
 TEST(ConversionHistories, J3ACommitBesideTheMoveKeepsWhatItHasSynced) {

@@ -294,41 +294,35 @@ TEST(AheadHistories, AFileThatIsGoneWithTheSessionHasNothingToSaveAnyMore) {
   EXPECT_EQ(c.get(c.vfs(0).fsync(kRootInode, false)), Errno::OK);
 }
 
-// Creates files, cuts the name server's power `ms` later, and restarts it. True if some of them are gone.
-bool losesNamesInPowerCut(Ahead& c, uint64_t ms) {
+// Creates files, cuts the name server's power `ms` later, and restarts it. All of them must be there.
+void keepsNamesInPowerCut(Ahead& c, uint64_t ms) {
   c.makeSome("first", 5);
   c.pass(55);
   auto names = c.makeSome("n", 5);
   c.pass(ms);
   c.powerCutNames();
   c.startNames();
-  return c.thereOf(names) < names.size();
+  EXPECT_EQ(c.thereOf(names), names.size()) << ms;
 }
 
-TEST(AheadHistories, APowerCutOfTheNameServerIsToldByTheNextSync) {
-  int lost = 0;
+TEST(AheadHistories, APowerCutOfTheNameServerFailsNoSync) {
   for (uint64_t ms = 48; ms < 56; ++ms) {
     Ahead c;
-    bool isLost = losesNamesInPowerCut(c, ms);
-    lost += isLost;
-    EXPECT_EQ(c.get(c.vfs(0).fsync(c.own, false)), isLost ? Errno::IO : Errno::OK) << ms;
+    keepsNamesInPowerCut(c, ms);
+    EXPECT_EQ(c.get(c.vfs(0).fsync(c.own, false)), Errno::OK) << ms;
     EXPECT_TRUE(c.get(c.vfs(0).mkdir(c.own, "more", 0755, {})).ok());
     EXPECT_EQ(c.get(c.vfs(0).fsync(c.own, false)), Errno::OK) << ms;
     c.expectNoContradiction();
   }
-  EXPECT_GT(lost, 0) << "the test shows nothing";
 }
 
-TEST(AheadHistories, APowerCutOfTheNameServerIsToldByTheUnmount) {
-  int lost = 0;
+TEST(AheadHistories, APowerCutOfTheNameServerFailsNoUnmount) {
   for (uint64_t ms = 48; ms < 56; ++ms) {
     Ahead c;
-    bool isLost = losesNamesInPowerCut(c, ms);
-    lost += isLost;
+    keepsNamesInPowerCut(c, ms);
     c.pass(5'000);
-    EXPECT_EQ(c.get(attempt(c.vfs(0).detach())) != nullptr, isLost) << ms;
+    EXPECT_TRUE(c.get(attempt(c.vfs(0).detach())) == nullptr) << ms;
   }
-  EXPECT_GT(lost, 0) << "the test shows nothing";
 }
 
 struct OldTree : Ahead {

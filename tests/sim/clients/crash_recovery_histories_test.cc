@@ -1,5 +1,6 @@
 // A client takes over from one that has crashed (U6 to U8), at moments that real mounts rarely hit.
 
+#include "fuse-client/vfs/snapshots.h"
 #include "tests/sim/crash_records.h"
 #include "tests/sim/history.h"
 
@@ -106,7 +107,7 @@ TEST(CrashRecoveryHistories, U7AnUnmountReportsLostChanges) {
   EXPECT_TRUE(c.get(attempt(c.vfs(0).detach())) != nullptr);
 }
 
-TEST(CrashRecoveryHistories, U7NoFsyncSucceedsOverALoss) {
+TEST(CrashRecoveryHistories, U7NoCrashLosesAWrite) {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     RecoveringHistory c(seed);
     auto below = [&c](uint64_t bound) { return c.world.random.next() % bound; };
@@ -116,25 +117,92 @@ TEST(CrashRecoveryHistories, U7NoFsyncSucceedsOverALoss) {
       SCOPED_TRACE(testing::Message() << "seed " << seed << ", round " << round);
       auto text = std::to_string(round) + std::string(round / 3, 'x');
       ASSERT_EQ(c.write(0, handle, text), Errno::OK);
-      bool isSynced =
-          below(2) == 0 &&
-          c.done(below(60), c.vfs(0).fsync(file.attr.ino, below(2) == 0, handle).ignoreResult());
+      if (below(2) == 0)
+        c.done(below(60), c.vfs(0).fsync(file.attr.ino, below(2) == 0, handle).ignoreResult());
       if (below(3) == 0) c.pass(below(6'000));
       for (auto crashes = 1 + below(2); crashes > 0; --crashes) {
         c.crash();
+        c.client(0).kernel->inode(file.attr.ino);
         if (below(8) == 0) c.killNames();
         c.pass(below(700));
         c.startNames();
       }
-      if (c.get(c.vfs(0).fsync(file.attr.ino, false, handle)) == Errno::OK) {
-        EXPECT_EQ(c.read(1, theirs), text);
-        continue;
-      }
-      EXPECT_FALSE(isSynced);
-      EXPECT_EQ(c.write(0, handle, "never"), Errno::IO);
-      c.get(c.vfs(0).release(handle));
-      handle = c.open(0, "f");
+      if (below(2) == 0) EXPECT_EQ(c.read(1, theirs), text);
+      EXPECT_EQ(c.get(c.vfs(0).fsync(file.attr.ino, false, handle)), Errno::OK);
+      EXPECT_EQ(c.read(1, theirs), text);
     }
+  }
+}
+
+TEST(CrashRecoveryHistories, U8AMountThatWaitsForTheCrashedOneSeesItsWrites) {
+  for (uint32_t nameservers : {1, 3}) {
+    RecoveringHistory c(7, nameservers);
+    auto top = c.leasedDirectory("top");
+    auto old = c.make(0, "old");
+    auto theirs = c.open(1, "old");
+    ASSERT_EQ(c.write(0, old.opened.handle, "old"), Errno::OK);
+    auto queued = *c.get(c.vfs(0).create(top, "queued", 0644, O_RDWR | O_CREAT, {}));
+    ASSERT_EQ(c.write(0, queued.opened.handle, "queued"), Errno::OK);
+    c.get(c.vfs(0).release(queued.opened.handle));
+    kj::Promise<Outcome<uint32_t>> appending = nullptr;
+    c.CrashRecords::crash(c, [&]() {
+      auto text = kj::heapArray<kj::byte>(asBytes(std::string(" and theirs")));
+      appending = c.vfs(1).write(theirs, 0, kj::mv(text), {.append = true}, nullptr);
+      c.pass(500);
+    });
+    EXPECT_EQ(c.get(c.vfs(1).lookup(top, "queued"))->ino, queued.attr.ino);
+    EXPECT_EQ(c.read(1, c.get(c.vfs(1).open(queued.attr.ino, O_RDONLY, {}))->handle), "queued");
+    EXPECT_TRUE(c.get(kj::mv(appending)).ok());
+    EXPECT_EQ(c.read(1, theirs), "old and theirs");
+    EXPECT_FALSE(c.lossTold(old));
+  }
+}
+
+TEST(CrashRecoveryHistories, U8ASnapshotThatWaitsForTheCrashedOneHasItsWrites) {
+  RecoveringHistory c;
+  c.save(0, "first");
+  c.makeWritten("f", "unsynced");
+  kj::Promise<void> taken = nullptr;
+  c.CrashRecords::crash(c, [&]() {
+    kj::Promise<Outcome<SnapshotInfo>> taking = c.vfs(1).snapshots().create(kRootInode, "s", {});
+    taken = taking.then([](auto&& made) { EXPECT_TRUE(made.ok()); }).eagerlyEvaluate(nullptr);
+    c.pass(100);
+  });
+  ASSERT_TRUE(c.done(30'000, kj::mv(taken)));
+  auto snap = c.get(c.vfs(1).lookup(kRootInode, ".snap"))->ino;
+  auto kept = c.get(c.vfs(1).lookup(c.get(c.vfs(1).lookup(snap, "s"))->ino, "f"));
+  EXPECT_EQ(kept->size, 8U);
+}
+
+TEST(CrashRecoveryHistories, U7AnUnansweredAppendFailsOnlyItsDescriptor) {
+  RecoveringHistory c;
+  auto file = c.makeWritten("f", "one");
+  auto other = c.open(0, "f");
+  c.CrashRecords::crash(c, []() {}, {.appending = {file.opened.handle}});
+  EXPECT_EQ(c.write(0, file.opened.handle, "two"), Errno::IO);
+  EXPECT_EQ(c.get(c.vfs(0).fsync(file.attr.ino, false, other)), Errno::OK);
+  EXPECT_EQ(c.read(1, c.open(1, "f")), "one");
+}
+
+TEST(CrashRecoveryHistories, U7ALateSuccessorOverwritesNobody) {
+  for (int crashes : {1, 2}) {
+    RecoveringHistory c;
+    auto quiet = c.makeWritten("quiet", "mine"), shared = c.makeWritten("shared", "mine");
+    c.CrashRecords::crash(
+        c, [&]() { ASSERT_EQ(c.write(1, c.open(1, "shared"), "theirs"), Errno::OK); });
+    if (crashes == 2) {
+      while (c.nameCalls(0) == 0) c.pass(1);
+      c.crash();
+    }
+    EXPECT_FALSE(c.lossTold(quiet));
+    EXPECT_TRUE(c.lossTold(shared));
+    EXPECT_EQ(c.read(1, c.open(1, "quiet")), "mine");
+    EXPECT_EQ(c.read(1, c.open(1, "shared")), "theirs");
+    auto listing = *c.get(c.vfs(1).opendir(kRootInode));
+    auto entries = *c.get(c.vfs(1).readdir(kRootInode, listing, 0, 100, false));
+    std::erase_if(entries, [](auto& one) { return !one.name.starts_with("shared.recovered-"); });
+    ASSERT_EQ(entries.size(), 1U);
+    EXPECT_TRUE(c.read(1, c.open(1, entries[0].name.c_str())).starts_with("mine"));
   }
 }
 

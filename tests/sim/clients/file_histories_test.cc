@@ -237,10 +237,9 @@ TEST(FileHistories, Y3SyncedBytesAreNotLostWithABlockThatHasTakenTheirPlace) {
   for (uint32_t i = 0; i < c.stores(); ++i) c.powerCutStore(i);
   c.startAll();
   ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
-  EXPECT_TRUE(c.lossTold(to));
-  EXPECT_EQ(c.get(c.vfs(0).fsync(to.attr.ino, false)), Errno::OK);  // what is left
-  EXPECT_EQ(c.read(0, to.opened.handle), text.substr(0, 100));
-  EXPECT_EQ(c.read(1, c.open(1, "to")), text.substr(0, 100));
+  EXPECT_FALSE(c.lossTold(to));
+  EXPECT_EQ(c.read(0, to.opened.handle), "new" + text.substr(3, 97));
+  EXPECT_EQ(c.read(1, c.open(1, "to")), "new" + text.substr(3, 97));
 }
 
 TEST(FileHistories, G7ACopyTakenAmidChangesAndFaultsIsOfItsTimeAndNeitherFileSeesTheOther) {
@@ -267,7 +266,7 @@ TEST(FileHistories, G7ACopyTakenAmidChangesAndFaultsIsOfItsTimeAndNeitherFileSee
   for (uint32_t i = 0; i < c.kPlaces; ++i) EXPECT_EQ(c.at(1, again, i), c.states.back()[i]) << i;
 }
 
-TEST(FileHistories, V7WhatIsLostAtTheEndHidesNothingThatLiesBeforeIt) {
+TEST(FileHistories, V7AReplayedAppendHidesNothingThatLiesBeforeIt) {
   // Method: a client appends behind what another one has written, which its kernel has not seen, and loses that with the memory of all
   // stores.
   History h;
@@ -286,8 +285,9 @@ TEST(FileHistories, V7WhatIsLostAtTheEndHidesNothingThatLiesBeforeIt) {
   for (uint32_t store : {0, 1}) h.powerCutStore(store);
   h.startAll();
   ASSERT_TRUE(h.waitHealthy(60'000)) << h.trouble();
-  EXPECT_EQ(h.get(h.vfs(1).fsync(ino, true)), Errno::IO);
+  EXPECT_EQ(h.get(h.vfs(1).fsync(ino, true)), Errno::OK);
   EXPECT_EQ(readAll(), one + "two!!");
+  EXPECT_EQ(*h.get(kj::Promise<Outcome<std::string>>(kernel.read(h.vfs(1), ino, other, kUnitBytes, 9))), "six");
 }
 
 TEST(FileHistories, V7AReadDuringALocalWriteSeesAnotherMountsEarlierWrite) {

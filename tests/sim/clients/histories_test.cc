@@ -421,7 +421,7 @@ TEST(Histories, N1ANameServerThatFindsItsDirectoryEmptyRefuses) {
   EXPECT_NE(kj::runCatchingExceptions([&]() { c.done(5000, server.start()); }), nullptr);
 }
 
-TEST(Histories, APowerCutAndThenTheOtherCopysDeathWhileNoChainCouldMoveIsTold) {
+TEST(Histories, APowerCutAndThenTheOtherCopysDeathWhileNoChainCouldMoveLosesNothing) {
   // As in seed 9615. The store that has lost its memory is the only one left to go on.
   History c;
   auto synced = c.makeWritten("synced", "stays");
@@ -437,11 +437,11 @@ TEST(Histories, APowerCutAndThenTheOtherCopysDeathWhileNoChainCouldMoveIsTold) {
   c.startStore(1);
   c.pass(20'000);
   EXPECT_EQ(c.get<Errno>(c.commands.resume()), Errno::OK);  // C17
-  EXPECT_TRUE(c.lossTold(unsynced));
+  EXPECT_FALSE(c.lossTold(unsynced));
   EXPECT_EQ(c.read(1, c.open(1, "synced")), "stays");
+  EXPECT_EQ(c.read(1, c.open(1, "unsynced")), "may go");
   c.startStore(0);
   ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
-  // The power cut may have torn the block or dropped it. A dropped one is lost until it is overwritten (B5).
   EXPECT_EQ(c.write(0, unsynced.opened.handle, "written again"), Errno::OK);
   EXPECT_FALSE(c.lossTold(unsynced));
   EXPECT_EQ(c.read(1, c.open(1, "unsynced")), "written again");

@@ -26,8 +26,8 @@ TEST(NamesHistories, AKilledNameServerHasLostNothing) {
   for (int i = 0; i < 30; ++i) EXPECT_TRUE(c.has(1, "d" + std::to_string(i)));
 }
 
-bool losesNames(int count) {
-  // A power cut after so many names. False: the disk happened to have them all.
+void keepsNames(int count) {
+  // The power fails after so many names.
   Delayed c;
   EXPECT_EQ(c.mkdir(0, "before"), Errno::OK);
   c.makeWritten("first", "so that the next write needs no block numbers");
@@ -37,29 +37,22 @@ bool losesNames(int count) {
     made.push_back("d" + std::to_string(i));
     EXPECT_EQ(c.mkdir(0, made.back()), Errno::OK);
   }
-  auto lost = c.makeWritten("lost", "never synced");
+  auto unsynced = c.makeWritten("unsynced", "never synced");
   c.cutNames();
   EXPECT_TRUE(c.has(0, "before"));
-  size_t left = 0;
-  while (left < made.size() && c.has(1, made[left])) ++left;
-  if (left == made.size()) return false;
-  for (size_t i = left; i < made.size(); ++i) EXPECT_FALSE(c.has(0, made[i])) << "a hole, then " << made[i];
+  for (const auto& name : made) EXPECT_TRUE(c.has(1, name)) << name;
 
-  // Those that went are nobody else's: the client that made them goes on, and hears of what it had written.
-  EXPECT_FALSE(c.has(0, "lost"));
   auto next = c.makeWritten("next", "text");
-  EXPECT_GT(next.attr.ino.value, lost.attr.ino.value);
+  EXPECT_GT(next.attr.ino.value, unsynced.attr.ino.value);
   EXPECT_EQ(c.get(c.vfs(0).fsync(next.attr.ino, false)), Errno::OK);
-  EXPECT_TRUE(c.lossTold(lost));
+  EXPECT_FALSE(c.lossTold(unsynced));
+  EXPECT_EQ(c.read(1, c.open(1, "unsynced")), "never synced");
   EXPECT_EQ(c.read(1, c.open(1, "next")), "text");
   EXPECT_EQ(c.leap(), 0u) << "it took itself for one that was put back";
-  return true;
 }
 
-TEST(NamesHistories, APowerCutTakesTheLastNamesAndNothingThatWasSynced) {
-  int shown = 0;
-  for (int count = 26; count < 32; ++count) shown += losesNames(count);
-  EXPECT_GT(shown, 0) << "the test shows nothing";
+TEST(NamesHistories, APowerCutTakesNoNameOfAClientThatLives) {
+  for (int count = 26; count < 32; ++count) keepsNames(count);
 }
 
 TEST(NamesHistories, AFileThatWasSyncedIsThereWithItsDirectories) {

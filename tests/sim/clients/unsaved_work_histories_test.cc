@@ -75,6 +75,64 @@ TEST(UnsavedWork, S8ARevokedMachineKeepsItsWritesWhenItUnmounts) {
   EXPECT_EQ(c.local.texts(), std::vector{std::string(3, '\0') + " new"});
 }
 
+TEST(UnsavedWork, S8ASquashedMountGivesTheWriterACopyThatTheOwnerCannotGet) {
+  for (uint32_t mode : {0666U, 0662U}) {
+    Restricted c;
+    auto closed = c.mkdir(kRootInode, "closed", 0755);
+    auto file = c.put(closed, "f", "old", mode);
+    auto own = c.mkdir(kRootInode, "recovered-1501", 0700);
+    for (auto [ino, uid] : {std::pair(file, 1502U), std::pair(own, 1501U)}) {
+      SetAttr set;
+      set.uid = true;
+      set.to.uid = uid;
+      ASSERT_TRUE(c.get(c.vfs(0).setattr(ino, set, nullptr, {})).ok());
+    }
+    c.restrict({.rootSquash = true});
+    ASSERT_TRUE(c.get(c.vfs(1).lookup(closed, "f")).ok());
+    auto text = kj::heapArray<kj::byte>(asBytes(std::string(" new")));
+    Caller writer{.uid = 1501, .gid = 1501};
+    ASSERT_TRUE(
+        c.get(c.vfs(1).write(c.handle(1, file, O_WRONLY), 3, kj::mv(text), {}, writer)).ok());
+    c.isolate(c.clientName(1));
+    ASSERT_EQ(c.write(0, c.handle(0, file, O_RDWR), "o"), Errno::OK);
+    c.unisolate(c.clientName(1));
+    c.pass(20'000);
+    auto entries = *c.get(c.vfs(0).readdir(own, *c.get(c.vfs(0).opendir(own)), 0, 10, false));
+    ASSERT_EQ(entries.size(), 3U);
+    // She may not read what the file had before in the second round.
+    auto older = mode == 0666 ? std::string("old") : std::string(3, '\0');
+    EXPECT_EQ(c.contents(0, own, entries[2].name), older + " new");
+    EXPECT_EQ(c.get(c.vfs(0).lookup(own, entries[2].name))->uid, 1501U);
+  }
+}
+
+TEST(UnsavedWork, S8StoresIntoAMappingOutlastTheSession) {
+  for (bool isChanged : {false, true}) {
+    History c;
+    c.save(0, "other");
+    c.save(1, "mapped");
+    auto handle = c.open(0, "mapped"), held = c.open(0, "other");
+    auto ino = c.get(c.vfs(0).lookup(kRootInode, "mapped"))->ino;
+    ASSERT_TRUE(
+        c.get<Outcome<std::string>>(c.client(0).kernel->read(c.vfs(0), ino, handle, 0, 6)).ok());
+    ASSERT_EQ(c.write(0, held, "o"), Errno::OK);
+    c.isolate(c.clientName(0));
+    auto page = kj::heapArray<kj::byte>(asBytes(std::string("MAPped")));
+    auto writeBack = c.vfs(0).write(handle, 0, kj::mv(page), {.fromWriteback = true}, nullptr);
+    EXPECT_EQ(c.read(1, c.open(1, "other")), "other");  // This ends the session.
+    if (isChanged) ASSERT_EQ(c.write(1, c.open(1, "mapped"), "theirs"), Errno::OK);
+    c.unisolate(c.clientName(0));
+    EXPECT_TRUE(c.get(kj::mv(writeBack)).ok());
+    EXPECT_EQ(c.get(c.vfs(0).fsync(ino, false, handle)), isChanged ? Errno::IO : Errno::OK);
+    EXPECT_EQ(c.read(1, c.open(1, "mapped")), isChanged ? "theirs" : "MAPped");
+    auto listing = *c.get(c.vfs(1).opendir(kRootInode));
+    auto entries = *c.get(c.vfs(1).readdir(kRootInode, listing, 0, 10, false));
+    std::erase_if(entries, [](auto& one) { return !one.name.starts_with("mapped.recovered-"); });
+    ASSERT_EQ(entries.size(), isChanged ? 1U : 0U);
+    if (isChanged) EXPECT_EQ(c.read(1, c.open(1, entries[0].name.c_str())), "MAPped");
+  }
+}
+
 Errno takeName(Restricted& c, bool renames, bool isReplayed) {
   auto older = c.raw(1);
   auto request = older->applying([&](What what) {

@@ -179,7 +179,7 @@ TEST(CopyAtTheStores, WhatWasCutOffTheBaseStaysAway) {
   EXPECT_TRUE(image.snapshotIsIntact());
 }
 
-TEST(CopyAtTheStores, OneThatIsLostBeforeItsSyncLeavesTheOldBlock) {
+TEST(CopyAtTheStores, OneThatIsLostBeforeItsSyncIsMadeAgain) {
   History c(kSmallImageBlocks);
   WrittenImage image(c, kImageBlock);
   image.snapshot();
@@ -188,8 +188,9 @@ TEST(CopyAtTheStores, OneThatIsLostBeforeItsSyncLeavesTheOldBlock) {
   for (uint32_t i : {0, 1}) c.powerCutStore(i);
   c.startAll();
   ASSERT_TRUE(c.waitHealthy(60'000));
-  EXPECT_TRUE(c.lossTold(image.file));
-  EXPECT_TRUE(image.contentsIn(kRootInode) == image.kept);  // Y10
+  EXPECT_FALSE(c.lossTold(image.file));
+  EXPECT_TRUE(image.isIntact());
+  EXPECT_TRUE(image.snapshotIsIntact());
 }
 
 TEST(CopyAtTheStores, OutlivesAStoreThatDiesAtAnyMoment) {

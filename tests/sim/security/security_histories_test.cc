@@ -204,7 +204,9 @@ TEST(Security, NoRoleCanSendTheNameServersOwnCommands) {
                                              "correctHoles",
                                              "changeOffsite",
                                              "setLoadLimit",
-                                             "setPolicy"};
+                                             "setPolicy",
+                                             "setProtection",
+                                             "setFindings"};
   for (auto field : capnp::Schema::from<schema::Command::Do>().getUnionFields()) {
     std::string name = field.getProto().getName();
     ASSERT_EQ(ofClients.count(name) + ofTheLeader.count(name), 1) << name << " has no row";

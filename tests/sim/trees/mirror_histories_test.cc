@@ -163,7 +163,8 @@ TEST(MirrorHistories, E3NobodyElseChangesAMirrorAndE5NobodyReadsHalfAnUpdate) {
   c.user->write("source/added", 0, "new");
   for (uint64_t ms = 10; c.record()->checkpoint.empty(); ms += 10)
     ASSERT_EQ(c.sync({.steps = c.kEveryStep, .killAfterMs = ms}), "killed");
-  EXPECT_EQ(c.get(vfs.lookup(copy, "absent")).err(), Errno::BUSY);
+  MirrorCommand fresh(c, 1, "copy");  // The first client may have cached the last copy's listing.
+  EXPECT_EQ(c.get(fresh.user.vfs.lookup(copy, "absent")).err(), Errno::BUSY);
   EXPECT_EQ(c.get(vfs.snapshots().create(copy, "half", {})).err(), Errno::BUSY);
   EXPECT_TRUE(c.get(hold(c.user->host, vfs.lookup(copy, kSnapName))).ok());
   EXPECT_EQ(comparable(c.user->scan("copy", last)), before);
