@@ -123,22 +123,16 @@ void LostFinder::spareSetAside(Losses& losses) {
 std::set<BlockId> LostFinder::setAsideAt(schema::StoreAdmin::Client admin,
                                          const std::set<BlockId>& blocks) {
   std::set<BlockId> found;
-  auto failure = kj::runCatchingExceptions([&]() {
-    for (auto next = blocks.begin(); next != blocks.end();) {
-      auto request = admin.setAsideRequest();
-      request.initAfter().setBlock(next->value);
-      auto page = cluster_.ask(request.send());
-      if (page.getVersions().size() == 0) return;
-      for (auto version : page.getVersions()) {
-        BlockId block(version.getBlock());
-        if (!version.getIsRolledBack()) found.insert(block);
-        next = blocks.upper_bound(block);
-      }
+  for (auto next = blocks.begin(); next != blocks.end();) {
+    auto request = admin.setAsideRequest();
+    request.initAfter().setBlock(next->value);
+    auto page = cluster_.ask(request.send());
+    if (page.getVersions().size() == 0) break;
+    for (auto version : page.getVersions()) {
+      BlockId block(version.getBlock());
+      if (!version.getIsRolledBack()) found.insert(block);
+      next = blocks.upper_bound(block);
     }
-  });
-  KJ_IF_MAYBE(e, failure) {
-    // An older store sets nothing aside.
-    if (e->getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(*e));
   }
   return found;
 }
