@@ -53,7 +53,8 @@ class ClientLifecycle {
   Task<void> findRoot();
   kj::Promise<void> unlessLockedOut(kj::Promise<void> saving);
   // Throws if a lockout leaves something unsaved.
-  Task<Errno> saveUnsaved(std::shared_ptr<uint64_t> progressMs);  // sets it to bootMs after each file
+  Task<Errno> saveUnsaved(
+      std::shared_ptr<uint64_t> progressMs);  // sets it to bootMs after each file
   Task<void> saveBeforeEnd();
   Task<void> endSession();
 

@@ -297,8 +297,8 @@ struct AdminPlanner {
     }
     if (wanted == StorageClass::SSD) bytes += stores.at(node.id).fragmentBytes;
     auto hasClass = [](auto& one) { return one.second.pool.storageClass != StorageClass::ANY; };
-    bool separates =
-        std::ranges::any_of(view.chains, hasClass) || Pools(then, pools.settings()).of({}).size() > 1;
+    bool separates = std::ranges::any_of(view.chains, hasClass) ||
+                     Pools(then, pools.settings()).of({}).size() > 1;
     auto loss = historyLossOfClasses(view, then, stores, pools.replicas(), separates);
     if (loss.bytes != 0 && !command.force) return {{Errno::BUSY, fullClassText(loss)}};
     return granted(node.name + " gets class " + name + "; " + movementText(bytes) + ", and " +

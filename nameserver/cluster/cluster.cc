@@ -70,9 +70,9 @@ void ClusterParts::addHealth(HealthPart part, std::vector<HealthSentence>& all) 
   auto add = part == HealthPart::STORES   ? storeHealth
              : part == HealthPart::UPKEEP ? upkeep
                                           : classHealth;
-  add(all, {view(), registry_, pools(), registry_.summaries(view()), controller_.moves(), options_,
-            env_.clock.wallTime().sec, controller_.stripes().survey(),
-            controller_.agreedProtection()});
+  add(all,
+      {view(), registry_, pools(), registry_.summaries(view()), controller_.moves(), options_,
+       env_.clock.wallTime().sec, controller_.stripes().survey(), controller_.agreedProtection()});
 }
 
 std::vector<HealthSentence> Cluster::health() {

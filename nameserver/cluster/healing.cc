@@ -104,7 +104,8 @@ class Healer {
     };
     if (std::ranges::any_of(chain.members, hasReported) && state_.bytesOf(chain) == 0)
       return wanted;
-    auto present = membersOf(chain, [&](auto& m) { return isServing(m) && state_.stays(chain, m); });
+    auto present =
+        membersOf(chain, [&](auto& m) { return isServing(m) && state_.stays(chain, m); });
     return std::clamp<size_t>(present.size(), chain.replicas, wanted);
   }
 
@@ -227,7 +228,8 @@ class Healer {
     };
     auto& group = state_.groupOf(chain);
     auto choice = among(group.all);
-    return choice.store != nullptr || group.isEverything() ? choice : among(state_.everything().all);
+    return choice.store != nullptr || group.isEverything() ? choice
+                                                           : among(state_.everything().all);
   }
 
   bool add(ChainInfo& chain, Choice choice) {

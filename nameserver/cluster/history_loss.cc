@@ -40,7 +40,8 @@ HistoryLoss lossOnceCopied(const View& view, const StoreSummaries& stores,
   HistoryLoss loss;
   for (auto storageClass : separateClasses(view)) {
     uint64_t data = 0;
-    if (otherBytesOf && view.nodes.at(otherBytesOf).isIn(storageClass)) data = otherBytes / replicas;
+    if (otherBytesOf && view.nodes.at(otherBytesOf).isIn(storageClass))
+      data = otherBytes / replicas;
     for (const auto& [id, chain] : view.chains) {
       bool isOfSsds = chain.pool.storageClass == StorageClass::SSD;
       bool isOfClass =

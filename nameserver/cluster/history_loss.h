@@ -7,7 +7,7 @@
 namespace dfs {
 
 struct HistoryLoss {
-  uint64_t bytes = 0;  // an upper bound; 0: the cluster keeps the room that history needs
+  uint64_t bytes = 0;    // an upper bound; 0: the cluster keeps the room that history needs
   bool isTight = false;  // background work may have to wait for space before it has finished
 
   std::string text() const;  // a clause that says what expires, or that nothing does

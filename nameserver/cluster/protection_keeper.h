@@ -19,7 +19,7 @@ class ProtectionKeeper {
 
   Task<void> update();
   // Raises the record to what the stores offer, and forgets the redundancies that are not in use.
-  Task<AdminReply> accept(bool planOnly);  // lowers it to what they offer
+  Task<AdminReply> accept(bool planOnly);               // lowers it to what they offer
   Task<void> noteFirstZones(const Arrivals& arrivals);  // they outlive the call
   // A store that names a zone for the first time has not moved, so no protection is lost by that.
   // Call it before the records of these stores are written.
@@ -30,7 +30,7 @@ class ProtectionKeeper {
 
   StepContext& c_;
   Protection agreed_;
-  Protection recorded_;  // in the log
+  Protection recorded_;       // in the log
   uint64_t seenVersion_ = 0;  // these two are of the last update()
   ColdRulesInUse seenRules_;
 };

@@ -62,8 +62,8 @@ TEST(Syncfs, TheFlagIsTakenWhereTheKernelOffersIt) {
 TEST(Syncfs, TheSourceOfAMountOnABlockDeviceIsARelativePath) {
   EXPECT_EQ(blockSourceName("a,b:7400:/home/x"), "a,b:7400:/home/x");
   EXPECT_EQ(blockSourceName("a:7400:/"), "a:7400:");
-  for (const auto& unusable : {std::string("/dev/sda"), std::string("a:/../b"), std::string(),
-                               std::string(300, 'a')})
+  for (const auto& unusable :
+       {std::string("/dev/sda"), std::string("a:/../b"), std::string(), std::string(300, 'a')})
     EXPECT_EQ(blockSourceName(unusable), "dfs");
 }
 

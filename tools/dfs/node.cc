@@ -162,8 +162,7 @@ void addNode(Tool& tool) {
 
   auto* accept = node->add_subcommand(
       "accept", "Agree that data survives fewer failures, after a machine or zone has left");
-  addClusterOptions(tool, accept, true)
-      ->add_flag("-y,--yes", asked->yes, "Proceed without asking");
+  addClusterOptions(tool, accept, true)->add_flag("-y,--yes", asked->yes, "Proceed without asking");
   tool.setAction(accept, [&tool, asked]() { return acceptProtection(tool.where, asked->yes); });
 }
 

@@ -330,8 +330,8 @@ std::string conversionPlan(const Operand& operand, const PlacementSurvey& survey
          "\n  Older metadata backups lose these files; new ones are taken along the way.\n";
 }
 
-Task<std::string> historyPlan(Job& job, InodeId top, Operand operand,
-                              const PlacementSurvey& survey, bool isForced) {
+Task<std::string> historyPlan(Job& job, InodeId top, Operand operand, const PlacementSurvey& survey,
+                              bool isForced) {
   // The survey outlives this. The space of the old blocks is left out, since history may keep them.
   uint64_t lacking = 0;
   for (auto policy : survey.unmet) {

@@ -6,8 +6,9 @@
 namespace dfs {
 namespace {
 
-constexpr uint64_t kSpaceReportedMs = 4 * kBeatMs;  // until the leader knows what a store has written
-constexpr uint64_t kMeasuredForMs = 30'000;    // others write too
+constexpr uint64_t kSpaceReportedMs =
+    4 * kBeatMs;                             // until the leader knows what a store has written
+constexpr uint64_t kMeasuredForMs = 30'000;  // others write too
 
 }  // namespace
 

@@ -41,8 +41,7 @@ Task<Errno> UnsyncedCommands::applyAgain(CallOrigin caller, Rpc::ApplyAgainParam
   SessionId sender(commands.size() == 0 ? 0 : commands[0].getRequest().getClient());
   for (auto command : commands) {
     bool mayBeUnsynced = traitsOf(command.getDo()).maySyncLater && !command.getDo().isAccessed();
-    if (!mayBeUnsynced || checkClientCommand(command, sender) != Errno::OK)
-      co_return Errno::INVAL;
+    if (!mayBeUnsynced || checkClientCommand(command, sender) != Errno::OK) co_return Errno::INVAL;
   }
   co_await replicator_.confirm();
   uint32_t applied = 0;

@@ -287,7 +287,9 @@ TEST(FileHistories, V7AReplayedAppendHidesNothingThatLiesBeforeIt) {
   ASSERT_TRUE(h.waitHealthy(60'000)) << h.trouble();
   EXPECT_EQ(h.get(h.vfs(1).fsync(ino, true)), Errno::OK);
   EXPECT_EQ(readAll(), one + "two!!");
-  EXPECT_EQ(*h.get(kj::Promise<Outcome<std::string>>(kernel.read(h.vfs(1), ino, other, kUnitBytes, 9))), "six");
+  EXPECT_EQ(
+      *h.get(kj::Promise<Outcome<std::string>>(kernel.read(h.vfs(1), ino, other, kUnitBytes, 9))),
+      "six");
 }
 
 TEST(FileHistories, V7AReadDuringALocalWriteSeesAnotherMountsEarlierWrite) {

@@ -37,8 +37,9 @@ struct StoresWithTrash : History {
     request.setReplicas(3);
     request.setNode(1);
     request.setForce(force);
-    return get(request.send().then(
-        [](auto answer) { return AdminReply{answer.getErr(), answer.getText().cStr()}; }));
+    return get(request.send().then([](auto answer) {
+      return AdminReply{answer.getErr(), answer.getText().cStr()};
+    }));
   }
   bool says(const char* words) { return get<std::string>(status()).contains(words); }
 

@@ -188,7 +188,8 @@ RunResult runFindings(uint64_t seed, uint32_t /*nameservers*/) {
       c.setPolicy(directory, StoragePolicy{StorageClass::ANY, uint8_t(lacksReplicas ? 3 : 0)});
     } else if (isDamaged = !isDamaged; isDamaged) {
       auto placed = c.blocksOf(c.put(kRootInode, "damaged")).at(0);
-      for (auto i : placed.stores) EXPECT_EQ(c.get(c.store(i).store().erase(placed.block)), Errno::OK);
+      for (auto i : placed.stores)
+        EXPECT_EQ(c.get(c.store(i).store().erase(placed.block)), Errno::OK);
       c.restartNames();  // it scans at once
     } else {
       EXPECT_EQ(c.get(c.vfs(0).unlink(kRootInode, "damaged", {})), Errno::OK);
@@ -197,11 +198,13 @@ RunResult runFindings(uint64_t seed, uint32_t /*nameservers*/) {
       return warnsOf(c, "FILES_DAMAGED") == isDamaged &&
              warnsOf(c, "POLICY_NOT_MET") == lacksReplicas;
     };
-    if (!c.soon(isRight)) result.failures.push_back("the scan fails at step " + std::to_string(step));
+    if (!c.soon(isRight))
+      result.failures.push_back("the scan fails at step " + std::to_string(step));
     c.pass(15'000);
     c.restartNames();
     for (int look = 0; look < 20; ++look, c.pass(random.below(400))) {
-      if (!isRight()) result.failures.push_back("a new leader errs at step " + std::to_string(step));
+      if (!isRight())
+        result.failures.push_back("a new leader errs at step " + std::to_string(step));
     }
   }
   return result;
