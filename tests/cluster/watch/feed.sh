@@ -118,9 +118,13 @@ is_silent_about whole 'closed.open'
 
 say "a lone name server's restart, and another cluster's cursor"
 restart_leader
-tells text rescan .
+mkdir "$M1/kinds/first"
+# A watcher whose cursor was current at the restart has missed nothing, and needs no rescan.
+until_true "$PATIENCE" grep -qxF -e "$(line rescan .)" -e "$(line created first)" text.out || fail "a change is not told: $(< text.out)"
+follow expired "$DFS" watch "$M2/kinds" --since "$start"
+tells expired rescan .
 mkdir "$M1/kinds/restarted"
-tells text created restarted
+for watcher in text expired; do tells $watcher created restarted; done
 [ "$(since kinds "$start" | sed -n 1p)" = "$(line rescan .)" ] || fail "an expired cursor gives: $(since kinds "$start")"
 extra_cleanup() { "$DFS" dev down --root "$ROOT/other" &> /dev/null; }
 "$DFS" dev up --root "$ROOT/other" --stores 1 --mounts 0 > /dev/null
