@@ -11,8 +11,7 @@ namespace {
 
 class SharedBuffers final : public kj::ArrayDisposer {
  public:
-  kj::Array<kj::byte> make(size_t size) {
-    auto memory = alignedBytes((size + kUnitBytes - 1) / kUnitBytes * kUnitBytes);
+  kj::Array<kj::byte> add(kj::Array<kj::byte> memory, size_t size) {
     auto* end = memory.end();
     std::lock_guard lock(mutex_);
     byEnd_.emplace(end, Buffer{kj::mv(memory), 1});
@@ -63,7 +62,13 @@ SharedBuffers& sharedBuffers() {
 }  // namespace
 
 kj::Array<kj::byte> sharedBytes(size_t size) {
-  return size < kSharedBytesMin ? kj::heapArray<kj::byte>(size) : sharedBuffers().make(size);
+  if (size < kSharedBytesMin) return kj::heapArray<kj::byte>(size);
+  return sharedBuffers().add(alignedBytes((size + kUnitBytes - 1) / kUnitBytes * kUnitBytes), size);
+}
+
+kj::Array<kj::byte> makeShared(kj::Array<kj::byte> memory) {
+  auto size = memory.size();
+  return sharedBuffers().add(kj::mv(memory), size);
 }
 
 kj::Array<kj::byte> shareOrCopy(kj::ArrayPtr<const kj::byte> bytes) {

@@ -16,6 +16,9 @@ inline constexpr size_t kSharedBytesMin = 64 << 10;  // less is cheaper to copy
 kj::Array<kj::byte> sharedBytes(size_t size);
 // Uninitialized. It ends at a multiple of kUnitBytes, so whole units at its end suit O_DIRECT. Below kSharedBytesMin: an ordinary array.
 
+kj::Array<kj::byte> makeShared(kj::Array<kj::byte> memory);
+// A buffer of the caller's own memory. REQUIRES: any thread may dispose of it.
+
 kj::Array<kj::byte> shareOrCopy(kj::ArrayPtr<const kj::byte> bytes);
 // The same memory if it is at least half of a buffer from sharedBytes(), which bounds the waste. Otherwise a copy in a new one.
 

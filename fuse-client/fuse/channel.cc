@@ -26,7 +26,7 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kRequestsPerTurn = 16;  // then the loop's other work has its turn
-constexpr size_t kRequestBytesMax = kWriteBytesMax + 4096;  // with its headers
+constexpr size_t kRequestBytesMax = JournalMemory::kExtentBytes;
 
 // Set while libfuse answers INIT: what it does not know of and is said in its name. HANDLE_KILLPRIV_V2: whoever writes to a file
 // loses set-id bits and capabilities by our work, and the kernel need not ask for security.capability before each write(2), but only
@@ -35,9 +35,8 @@ constexpr size_t kRequestBytesMax = kWriteBytesMax + 4096;  // with its headers
 thread_local uint64_t initFlags = 0;
 constexpr uint64_t kHasExpireOnly = uint64_t(1) << 35;
 constexpr uint64_t kDirectIoAllowMmap = uint64_t(1) << 36;
-constexpr uint64_t kInitFlagsWanted =
-    FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS | FUSE_INIT_EXT | kDirectIoAllowMmap |
-    kHasSyncfs;
+constexpr uint64_t kInitFlagsWanted = FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS |
+                                      FUSE_INIT_EXT | kDirectIoAllowMmap | kHasSyncfs;
 // libfuse 3.17 passes HANDLE_KILLPRIV on and 3.14 does not. Its V2 supersedes it.
 // A mount that an older program has started keeps running without SYNCFS.
 constexpr uint64_t kInitFlagsOptional = FUSE_HANDLE_KILLPRIV | kHasSyncfs;
@@ -79,7 +78,7 @@ fuse_in_header headerOf(kj::ArrayPtr<const kj::byte> request) {
 
 FuseChannel::FuseChannel(kj::UnixEventPort& port, const fuse_lowlevel_ops& ops, void* userdata,
                          const MountFlags& flags)
-    : port_(port), buffer_(sharedBytes(kRequestBytesMax)) {
+    : port_(port) {
   configure(ops, userdata, flags);
 }
 
@@ -180,6 +179,8 @@ void FuseChannel::watch() {
 }
 
 bool FuseChannel::receive() {
+  if (buffer_ == nullptr)
+    buffer_ = requestLog != nullptr ? requestLog->receiveBuffer() : sharedBytes(kRequestBytesMax);
   fuse_buf buf{};
   buf.mem = buffer_.begin();
   int n = fuse_session_receive_buf(session_, &buf);
@@ -193,7 +194,7 @@ bool FuseChannel::receive() {
     return false;
   }
   admit(buffer_.slice(0, buf.size));
-  if (buf.size >= kSharedBytesMin && !isSoleOwner(buffer_)) buffer_ = sharedBytes(kRequestBytesMax);
+  if (buf.size >= kSharedBytesMin && !isSoleOwner(buffer_)) buffer_ = nullptr;
   return true;
 }
 

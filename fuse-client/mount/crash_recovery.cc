@@ -86,6 +86,7 @@ void CrashRecovery::arm(const MountOptions& options, const FuseChannel& channel,
   // A supervisor that lives must not be left with an outdated set.
   bool isSent = sendDescriptors(supervisor_, set) || errno == EPIPE || errno == ECONNRESET;
   KJ_REQUIRE(isSent, "the mount's supervisor cannot be reached", strerror(errno));
+  table_.journal().trim();  // Nobody needs the rest of a predecessor's memory any more.
 }
 
 void CrashRecovery::disarm() {
@@ -134,9 +135,9 @@ CrashedMount::CrashedMount(WorkerRestart restart) {
   to.setFuse(constant.getFuse());
   to.setClient(constant.getClient());
   fuseStateAfterCrash(records, to.getFuse());
-  auto unanswered =
-      recoverRequests(kj::mv(fds[RecoveryFd::REQUESTS]), fds[RecoveryFd::DEVICE], to.getFuse());
-  losses = stateAfterCrash(records, unanswered, to.getClient());
+  auto unanswered = recoverRequests(kj::mv(fds[RecoveryFd::REQUESTS]), fds[RecoveryFd::JOURNAL],
+                                    fds[RecoveryFd::DEVICE], to.getFuse());
+  lostLocks = stateAfterCrash(records, unanswered, to.getClient());
   to.getClient().getSession().setRecoveries(restart.crashes);
 
   to.getFuse().setDeviceFd(outgoing.pass(fds[RecoveryFd::DEVICE].release()));
@@ -155,12 +156,8 @@ void requireConnected(int device) {
   KJ_REQUIRE(poll(&connection, 1, 0) == 0, "it is no longer mounted");
 }
 
-void logLosses(const CrashLosses& losses, const std::string& mountpoint) {
-  for (auto& below : losses.writes) {
-    auto file = mountpoint + below;
-    KJ_LOG(ERROR, "stores into a mapping were lost in a crash", file);
-  }
-  for (auto& below : losses.locks) {
+void logLostLocks(const std::vector<std::string>& files, const std::string& mountpoint) {
+  for (const auto& below : files) {
     auto file = mountpoint + below;
     KJ_LOG(ERROR, "locks were lost in a crash", file);
   }

@@ -41,7 +41,7 @@ class CrashRecovery {
   kj::AutoCloseFd supervisor_;
   kj::UnixEventPort::FdObserver observer_;
   RecoveryTable table_;
-  RequestLog requests_;
+  RequestLog requests_{table_.journal()};
   kj::AutoCloseFd threadStat_, abort_, guardPage_;  // while it is armed
 };
 
@@ -50,10 +50,10 @@ struct CrashedMount {
   // Throws if its records are damaged.
 
   kj::Own<InheritedState> state;
-  CrashLosses losses;
+  std::vector<std::string> lostLocks;  // as stateAfterCrash() returns them
 };
 
 void requireConnected(int device);  // throws if it was unmounted
-void logLosses(const CrashLosses& losses, const std::string& mountpoint);
+void logLostLocks(const std::vector<std::string>& files, const std::string& mountpoint);
 
 }  // namespace dfs

@@ -15,12 +15,7 @@ class CrashState {
  public:
   using State = schema::ClientState;
   CrashState(const RecoveryRecords& records, const Unanswered& unanswered, State::Builder to)
-      : records_(records),
-        to_(to),
-        failsSync_(unanswered.written),
-        failsHandles_(unanswered.written),
-        appending_(unanswered.appending) {
-    for (auto ino : unanswered.written) losses_.writes.push_back(pathOf(ino));
+      : records_(records), to_(to), appending_(unanswered.appending) {
     for (auto number : records.keys(RecordKind::HANDLE)) {
       // The kernel has never heard of one whose request is unanswered, and would not release it.
       auto handle = records.get<State::Handle>(RecordKind::HANDLE, number);
@@ -33,7 +28,7 @@ class CrashState {
     }
   }
 
-  CrashLosses fill() {
+  std::vector<std::string> fill() {
     fillLocks();
     fillMetadata();
     fillJournals();
@@ -45,7 +40,7 @@ class CrashState {
     records_.copy(RecordKind::SNAP_ALIAS,
                   to_.initSnapAliases(records_.count(RecordKind::SNAP_ALIAS)));
     to_.setStoredSnaps(to_.getSnapAliases());
-    return kj::mv(losses_);
+    return kj::mv(pathsOfLostLocks_);
   }
 
  private:
@@ -78,7 +73,7 @@ class CrashState {
       holdsLocks_ = holdsLocks_ || to.getHeld().size() != 0;
       if (to.getLost().size() == 0) return;
       for (auto handle : owner.getHandles()) lostLocks_.insert(handle);
-      losses_.locks.push_back(pathOf(fileOf(owner)));
+      pathsOfLostLocks_.push_back(pathOf(fileOf(owner)));
     });
   }
 
@@ -211,13 +206,14 @@ class CrashState {
   std::map<uint64_t, std::vector<uint64_t>> handlesWithError_;                // by inode
   std::map<uint64_t, State::Handle::Reader> handles_;  // that the kernel has, by number
   bool holdsLocks_ = false;
-  CrashLosses losses_;
+  std::vector<std::string> pathsOfLostLocks_;
 };
 
 }  // namespace
 
-CrashLosses stateAfterCrash(const RecoveryRecords& records, const Unanswered& unanswered,
-                            schema::ClientState::Builder to) {
+std::vector<std::string> stateAfterCrash(const RecoveryRecords& records,
+                                         const Unanswered& unanswered,
+                                         schema::ClientState::Builder to) {
   return CrashState(records, unanswered, to).fill();
 }
 

@@ -10,18 +10,15 @@
 
 namespace dfs {
 
-struct CrashLosses {
-  std::vector<std::string> writes, locks;  // paths below the mount's root, as it last knew them
-};
-
 struct Unanswered {
   std::set<uint64_t> requests = {};  // the kernel's numbers
-  std::set<uint64_t> written = {};   // inodes whose mapped pages they were writing back
   std::set<uint64_t> appending = {};  // handles
 };
 
-CrashLosses stateAfterCrash(const RecoveryRecords& records, const Unanswered& unanswered,
-                            schema::ClientState::Builder to);
+std::vector<std::string> stateAfterCrash(const RecoveryRecords& records,
+                                         const Unanswered& unanswered,
+                                         schema::ClientState::Builder to);
+// It returns the files whose locks are lost, as paths below the root of the mount.
 // REQUIRES: `to` has the root.
 
 }  // namespace dfs

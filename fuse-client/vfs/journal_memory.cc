@@ -1,6 +1,6 @@
 #include "fuse-client/vfs/journal_memory.h"
 
-#include "common/base/limits.h"
+#include "common/base/shared_bytes.h"
 
 #include <fcntl.h>
 #include <kj/debug.h>
@@ -11,11 +11,17 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <ranges>
 
 namespace dfs {
 namespace {
 
-constexpr uint32_t kExtentBytes = kWriteBytesMax;
+class Unmapper final : public kj::ArrayDisposer {
+  void disposeImpl(void* first, size_t, size_t count, size_t, void (*)(void*)) const override {
+    munmap(first, count);
+  }
+};
+const Unmapper kUnmapper;
 
 }  // namespace
 
@@ -24,16 +30,17 @@ JournalMemory::JournalMemory(kj::AutoCloseFd inherited) : file_(kj::mv(inherited
   if (file_ == nullptr) KJ_FAIL_SYSCALL("memfd_create", errno);
   struct stat st {};
   KJ_SYSCALL(fstat(file_, &st));
-  fileBytes_ = st.st_size;
-  mayHoldGarbage_ = fileBytes_ != 0;
+  fileBytes_ = inheritedBytes_ = st.st_size;
 }
 
-JournalMemory::~JournalMemory() noexcept(false) {
-  for (auto& [address, extent] : extents_) munmap(address, extent.bytes);
+kj::Array<kj::byte> JournalMemory::receiveBuffer() {
+  return shareOrCopy(unusedExtent(kExtentBytes)->second.mapping);
 }
 
 kj::Array<kj::byte> JournalMemory::store(kj::ArrayPtr<const kj::byte> bytes) {
   auto size = static_cast<uint32_t>(bytes.size());
+  if (auto extent = extentOf(bytes.begin()); extent != extents_.end() && size > kExtentBytes / 2)
+    return arrayIn(extent, static_cast<uint32_t>(bytes.begin() - extent->first), size);
   kj::Array<kj::byte> stored;
   if (size > kExtentBytes / 2) {
     stored =
@@ -59,18 +66,18 @@ kj::Array<kj::byte> JournalMemory::adopt(Place place, uint32_t bytes) {
   return arrayIn(extent, place.within, bytes);
 }
 
-JournalMemory::Place JournalMemory::placeOf(const kj::Array<kj::byte>& stored) const {
+JournalMemory::Place JournalMemory::placeOf(kj::ArrayPtr<const kj::byte> stored) const {
   auto& [address, extent] = *extentOf(stored.begin());
   return {extent.offset, extent.bytes, static_cast<uint32_t>(stored.begin() - address)};
 }
 
 void JournalMemory::trim() {
-  if (unused_.empty() && !mayHoldGarbage_) return;
-  for (auto* address : std::exchange(unused_, {})) {
-    auto extent = extents_.extract(address).mapped();
-    addresses_.erase(extent.offset);
-    munmap(address, extent.bytes);
-  }
+  auto unmapped = std::erase_if(unused_, [this](kj::byte* address) {
+    if (!isSoleOwner(extents_.at(address).mapping)) return false;
+    addresses_.erase(extents_.extract(address).mapped().offset);
+    return true;
+  });
+  if (std::exchange(inheritedBytes_, 0) == 0 && unmapped == 0) return;
   auto release = [this](uint64_t from, uint64_t end) {
     if (from == end) return;
     KJ_SYSCALL(fallocate(file_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
@@ -80,19 +87,17 @@ void JournalMemory::trim() {
   for (auto [offset, address] : addresses_)
     release(std::exchange(end, offset + extents_.at(address).bytes), offset);
   release(end, fileBytes_);
-  mayHoldGarbage_ = false;
 }
 
 JournalMemory::Extents::iterator JournalMemory::unusedExtent(uint32_t bytes) {
-  if (!unused_.empty() && extents_.at(unused_.back()).bytes == bytes) {
-    auto extent = extents_.find(unused_.back());
-    unused_.pop_back();
-    return extent;
+  for (auto* address : unused_ | std::views::reverse) {
+    auto extent = extents_.find(address);
+    if (extent->second.bytes == bytes && isSoleOwner(extent->second.mapping)) return extent;
   }
-  uint64_t end = 0;
-  for (auto [offset, address] : addresses_) {
-    if (offset - end >= bytes) break;
-    end = offset + extents_.at(address).bytes;
+  uint64_t end = inheritedBytes_;
+  for (auto one = addresses_.lower_bound(end); one != addresses_.end(); ++one) {
+    if (one->first - end >= bytes) break;
+    end = one->first + extents_.at(one->second).bytes;
   }
   if (end + bytes > fileBytes_) {
     KJ_SYSCALL(ftruncate(file_, static_cast<off_t>(end + bytes)));
@@ -102,20 +107,29 @@ JournalMemory::Extents::iterator JournalMemory::unusedExtent(uint32_t bytes) {
 }
 
 JournalMemory::Extents::iterator JournalMemory::mapExtent(uint64_t offset, uint32_t bytes) {
+  // If a process is killed in a page fault while it reads a request, the kernel fails the request.
   void* mapped = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_POPULATE, file_,
                       static_cast<off_t>(offset));
   if (mapped == MAP_FAILED) KJ_FAIL_SYSCALL("mmap", errno, bytes);
   auto* address = addresses_[offset] = static_cast<kj::byte*>(mapped);
-  return extents_.emplace(address, Extent{offset, bytes}).first;
+  unused_.push_back(address);
+  auto mapping = makeShared({address, bytes, kUnmapper});
+  return extents_.emplace(address, Extent{offset, bytes, kj::mv(mapping)}).first;
 }
 
 JournalMemory::Extents::iterator JournalMemory::extentOf(const void* address) const {
-  return std::prev(extents_.upper_bound(static_cast<kj::byte*>(const_cast<void*>(address))));
+  auto next = extents_.upper_bound(static_cast<kj::byte*>(const_cast<void*>(address)));
+  if (next == extents_.begin()) return extents_.end();
+  auto extent = std::prev(next);
+  return std::less<const void*>()(address, extent->second.mapping.end()) ? extent : extents_.end();
 }
 
 kj::Array<kj::byte> JournalMemory::arrayIn(Extents::iterator extent, uint32_t within,
                                            size_t bytes) {
-  if (extent->second.arrays++ == 0) usedBytes_ += extent->second.bytes;
+  if (extent->second.arrays++ == 0) {
+    usedBytes_ += extent->second.bytes;
+    std::erase(unused_, extent->first);
+  }
   storedBytes_ += bytes;
   return {extent->first + within, bytes, *this};
 }

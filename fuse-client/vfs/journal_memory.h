@@ -4,13 +4,17 @@
 //
 // Thread: the loop's. Owner: RecoveryTable; it outlives all arrays that it has handed out.
 // Invariants:
-//   1. Bytes are not changed while their array lives.
-//   2. Nothing is written or released before the first store() or trim(). A successor that dies
-//      before that leaves the memory as it found it.
+//   1. Bytes are not changed while their array lives, or while anybody shares their extent
+//      (shared_bytes.h).
+//   2. What a predecessor has left is neither changed nor released before the first trim(), unless
+//      it was adopted and then disposed of. So a successor may die and leave it for the next one.
+
+#include "common/base/limits.h"
 
 #include <kj/array.h>
 #include <kj/io.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <vector>
@@ -19,6 +23,8 @@ namespace dfs {
 
 class JournalMemory final : private kj::ArrayDisposer {
  public:
+  static constexpr uint32_t kExtentBytes = kWriteBytesMax + 4096;  // a write with its headers
+
   struct Place {
     uint64_t extent = 0;  // The offset of the mapping in the file.
     uint32_t extentBytes = 0;
@@ -26,17 +32,20 @@ class JournalMemory final : private kj::ArrayDisposer {
   };
 
   explicit JournalMemory(kj::AutoCloseFd inherited = {});  // Without a file it starts empty.
-  ~JournalMemory() noexcept(false);
   KJ_DISALLOW_COPY(JournalMemory);
 
   int fd() const { return file_; }
 
-  // These two throw if the memory cannot be mapped. REQUIRES: there is at least one byte.
+  // These three throw if the memory cannot be mapped.
+  kj::Array<kj::byte> receiveBuffer();
+  // A whole extent, which may outlive this. store() keeps a large part of it without a copy; from
+  // then on the caller must not write to it.
+  // These two REQUIRE at least one byte.
   kj::Array<kj::byte> store(kj::ArrayPtr<const kj::byte> bytes);
   kj::Array<kj::byte> adopt(Place place, uint32_t bytes);  // A predecessor has stored them there.
-  Place placeOf(const kj::Array<kj::byte>& stored) const;
+  Place placeOf(kj::ArrayPtr<const kj::byte> stored) const;
 
-  uint64_t wastedBytes() const { return usedBytes_ - storedBytes_; }
+  uint64_t wastedBytes() const { return usedBytes_ - std::min(usedBytes_, storedBytes_); }
   // An extent is reused only as a whole, so this much is occupied beside the arrays.
   void trim();  // Releases all memory that no array uses.
 
@@ -44,6 +53,7 @@ class JournalMemory final : private kj::ArrayDisposer {
   struct Extent {
     uint64_t offset;
     uint32_t bytes;
+    kj::Array<kj::byte> mapping;  // It is a buffer of shared_bytes.h.
     uint32_t arrays = 0;
   };
   using Extents = std::map<kj::byte*, Extent>;  // by address
@@ -63,7 +73,7 @@ class JournalMemory final : private kj::ArrayDisposer {
   mutable kj::byte* open_ = nullptr;       // Small arrays are appended to this extent.
   uint32_t openBytes_ = 0;
   mutable uint64_t usedBytes_ = 0, storedBytes_ = 0;
-  bool mayHoldGarbage_ = false;  // between the extents
+  uint64_t inheritedBytes_ = 0;  // No new extent lies below this until the first trim().
 };
 
 }  // namespace dfs

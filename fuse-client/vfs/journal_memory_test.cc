@@ -1,5 +1,7 @@
 #include "fuse-client/vfs/journal_memory.h"
 
+#include "common/base/shared_bytes.h"
+
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -53,6 +55,39 @@ TEST(JournalMemory, KeepsBytesAcrossReuseTrimsAndSuccessors) {
     memory->trim();
     EXPECT_EQ(residentBytes(*memory), 0U);
   }
+}
+
+TEST(JournalMemory, KeepsAReceivedWriteInPlace) {
+  JournalMemory memory;
+  auto buffer = memory.receiveBuffer();
+  auto data = buffer.slice(80, 80 + kWriteBytesMax);
+  std::ranges::fill(data, 'a');
+  auto stored = memory.store(data);
+  EXPECT_EQ(stored.begin(), data.begin());
+  buffer = nullptr;
+  std::ranges::fill(memory.receiveBuffer(), 'b');
+  EXPECT_EQ(std::ranges::count(stored, 'a'), kWriteBytesMax);
+}
+
+TEST(JournalMemory, NeitherReusesNorReleasesWhatIsStillBeingSent) {
+  auto memory = kj::heap<JournalMemory>();
+  std::vector<kj::byte> first(kWriteBytesMax, 'a'), second(kWriteBytesMax, 'b');
+  auto sent = shareOrCopy(memory->store({first.data(), first.size()}));
+  memory->store({second.data(), second.size()});
+  memory->trim();
+  EXPECT_EQ(residentBytes(*memory), JournalMemory::kExtentBytes);
+  memory = nullptr;
+  EXPECT_EQ(std::ranges::count(sent, 'a'), kWriteBytesMax);
+}
+
+TEST(JournalMemory, ASuccessorLeavesInheritedBytesAloneUntilItTrims) {
+  JournalMemory first;
+  auto left = first.store(kj::StringPtr("left").asBytes());
+  JournalMemory second{kj::AutoCloseFd(dup(first.fd()))};
+  auto added = second.store(kj::StringPtr("added").asBytes());
+  EXPECT_TRUE(left.asPtr().asConst() == kj::StringPtr("left").asBytes());
+  second.trim();
+  EXPECT_EQ(residentBytes(second), JournalMemory::kExtentBytes);
 }
 
 TEST(JournalMemory, RefusesAPlaceOutsideItsFile) {

@@ -147,12 +147,14 @@ class Recover(LiveMount):
             descriptors = pathlib.Path(f'/proc/{self.supervisor}/fd').iterdir()
             return max(fd.stat().st_blocks * 512 for fd in descriptors if 'dfs-journal' in os.readlink(fd))
         file, most = self.open(MOUNT / 'large'), 0
+        for_requests = journal_bytes()
+        self.assertLess(for_requests, 2 << 20)
         for _ in range(300):
             file.write(bytes(700_000))
             most = max(most, journal_bytes())
         self.assertLessEqual(most, 68 << 20)  # a quarter of the default, and the writes that find it full
-        self.assertGreater(most, 0)
-        until(lambda: journal_bytes() == 0)
+        self.assertGreater(most, for_requests)
+        until(lambda: journal_bytes() == for_requests)
 
     def lock_more_than_a_successor_reclaims(self, file):
         for byte in range(65):
@@ -244,6 +246,21 @@ class Recover(LiveMount):
         self.fails(log.write, b'once')  # After a split write a program would repeat its rest, unaware of the error.
         self.fails(os.fsync, log)
         log.write(b'more')
+
+    def test_a_write_back_in_progress_is_repeated(self):
+        stored = {f'mapped-{size}': os.urandom(size) for size in (4096, 4 << 20)}
+        files = []
+        for name, contents in stored.items():
+            (self.other / name).write_bytes(bytes(len(contents)))
+            files.append(self.open(MOUNT / name, 'r+b'))
+            self.enterContext(mmap.mmap(files[-1].fileno(), 0))[:] = contents
+        with concurrent.futures.ThreadPoolExecutor() as pool, stopped_stores():
+            syncs = pool.map(os.fsync, files)
+            until(lambda: waiting('write') >= 5)
+            self.crash()
+            self.crash()
+        list(syncs)
+        self.assertTrue({name: (self.other / name).read_bytes() for name in stored} == stored)
 
     def test_dirty_pages_under_a_lost_lock_are_lost_writes(self):
         self.synced('good').close()
