@@ -69,7 +69,7 @@ Client::Client(Env& env, VfsOptions options)
       sqlite_(locks_, kernel_.inodes()),
       flusher_(session_, storage_.syncer(), kernel_, oplog_, mutations_, blockIds_, accesses_,
                files_, tasks_),
-      syncer_(session_, kernel_, oplog_, metadata_, files_, flusher_),
+      syncer_(session_, kernel_, oplog_, metadata_, files_, flusher_, tasks_),
       leases_(env, session_, cache_, directoryLeases_, mutations_, metadata_, files_, flusher_,
               tasks_),
       recalls_(env, session_, storage_, kernel_, oplog_, directoryLeases_, metadata_, accesses_,

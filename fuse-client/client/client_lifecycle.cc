@@ -1,14 +1,12 @@
 #include "fuse-client/client/client_lifecycle.h"
 
 #include "common/async/detached.h"
-#include "common/async/parallel.h"
 #include "common/text/split.h"
 
 namespace dfs {
 namespace {
 
 constexpr uint64_t kAccessesLastMs = 1'000;
-constexpr size_t kFilesSavedAtOnce = 256;  // they share the syncs of their stores
 
 }  // namespace
 
@@ -76,26 +74,15 @@ Task<void> ClientLifecycle::findRoot() {
 
 bool ClientLifecycle::isIdle() {
   for (auto file : parts_.files.all()) {
-    if (file->dirty() || !file->io().idle() || file->recovering() || file->errors().isDueToMount())
-      return false;
+    if (file->isUnsaved() || file->errors().isDueToMount()) return false;
   }
   return parts_.oplog.empty() && !parts_.oplog.hasUnreportedLoss();
 }
 
 Task<Errno> ClientLifecycle::saveUnsaved(std::shared_ptr<uint64_t> progressMs) {
-  std::vector<InodeId> inos;
-  for (auto file : parts_.files.all()) {
-    if (file->dirty() || !file->io().idle() || file->recovering()) inos.push_back(file->ino());
-  }
-  auto result = Errno::OK;
-  auto saveOne = [this, &inos, &result, &progressMs](size_t index) {
-    kj::Promise<Errno> saved = parts_.syncer.fsync(inos[index], false);
-    return saved.then([this, &result, &progressMs](Errno err) {
-      *progressMs = parts_.clock.bootMs();
-      if (err != Errno::OK) result = err;
-    });
-  };
-  co_await forEachIndex(inos.size(), kFilesSavedAtOnce, saveOne);
+  kj::Promise<Errno> saved = parts_.syncer.saveAll(
+      FileSyncer::IfAbandoned::KEEP, [this, progressMs]() { *progressMs = parts_.clock.bootMs(); });
+  auto result = co_await kj::mv(saved);
   if (!parts_.oplog.allDurable()) {
     auto err = co_await parts_.oplog.durable();
     if (result == Errno::OK) result = err;

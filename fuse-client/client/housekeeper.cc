@@ -43,7 +43,7 @@ void Housekeeper::sweep() {
   bool tight = files_.size() > memoryBytes_ / kBytesPerFile;
   auto unsavedSinceMs = oplog_.oldestMs();
   for (auto file : files_.all()) {
-    recalls_.discardIfStuck(*file);
+    if (journals_.exceeded()) flusher_.discardIfAbandonedAndStuck(*file);
     files_.record(*file);
     auto& journal = file->contents().journal();
     if (!journal.empty()) unsavedSinceMs = kj::min(unsavedSinceMs, journal.firstMs());

@@ -10,7 +10,9 @@ std::string statisticsJson(Session& session, const StorageClient& storage,
                            DiskCache* diskCache) {
   status::Client client;
   for (auto file : files.all()) {
-    if (file->dirty() || file->recovering() || !file->io().idle()) ++client.dirtyFiles;
+    // No sync waits for a removed file that is stuck (G17).
+    if (file->isUnsaved() && !(file->isAbandoned() && file->isStuck(session.pools())))
+      ++client.dirtyFiles;
     if (file->lease().recalled()) client.recalled.push_back(file->ino().value);
   }
   auto& metadata = client.metadata;

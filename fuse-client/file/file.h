@@ -49,6 +49,7 @@ class File final : public kj::Refcounted {
   const BlockMap& map() const { return contents_.map(); }
   bool dirty() const { return contents_.dirty(); }
   bool isWritten() const { return dirty() || io_->any(PendingIo::Which::WRITES); }
+  bool isUnsaved() const { return dirty() || !io_->idle() || recovering_; }  // A sync must wait.
   Contents takeContents() { return std::exchange(contents_, {}); }  // when the lease ends
 
   // What the name server has sent.
@@ -157,6 +158,7 @@ class File final : public kj::Refcounted {
   bool unlinked() const {
     return unlinked_;
   }  // as far as this mount knows: its writes are not worth a copy
+  bool isAbandoned() const { return unlinked_ && !isOpen(); }  // Only the trash may still want it.
   void setLinks(uint32_t count);
   bool wasChangedAfterUnlink() const { return changesAtUnlink_.value_or(changes_) != changes_; }
   const InodeMap::Name& lastName() const {

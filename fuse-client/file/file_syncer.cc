@@ -1,11 +1,13 @@
 #include "fuse-client/file/file_syncer.h"
 
+#include "common/async/detached.h"
 #include "common/async/parallel.h"
 
 namespace dfs {
 namespace {
 
 constexpr size_t kFilesAtOnce = 256;  // that are saved: they share the syncs of their stores
+constexpr uint64_t kAbandonedPollMs = 500;
 constexpr uint64_t kSyncStreakMs = 1'000;
 constexpr uint64_t kNeighborSpan =
     2'048;  // of inode numbers; files that were made together are close
@@ -13,13 +15,15 @@ constexpr uint64_t kNeighborSpan =
 }  // namespace
 
 FileSyncer::FileSyncer(Session& session, KernelCache& kernel, OpLog& oplog,
-                       MetadataClient& metadata, FileTable& files, Flusher& flusher)
+                       MetadataClient& metadata, FileTable& files, Flusher& flusher,
+                       kj::TaskSet& tasks)
     : session_(session),
       kernel_(kernel),
       oplog_(oplog),
       metadata_(metadata),
       files_(files),
-      flusher_(flusher) {}
+      flusher_(flusher),
+      tasks_(tasks) {}
 
 Task<Errno> FileSyncer::fsync(InodeId ino, bool dataOnly) {
   if (kernel_.inodes().kind(ino) == schema::Kind::DIRECTORY) co_return co_await oplog_.durable();
@@ -107,20 +111,35 @@ Task<Errno> FileSyncer::fsyncAll() {
   co_return files == Errno::OK ? names : files;
 }
 
-Task<Errno> FileSyncer::syncFiles(bool isFsync) {
-  auto inos = std::vector<InodeId>();
-  for (auto file : files_.all()) {
-    if (file->dirty() || !file->io().idle() || file->recovering()) {
-      inos.push_back(file->ino());
-    }
+Task<Errno> FileSyncer::untilAbandoned(InodeId ino, IfAbandoned ifAbandoned) {
+  for (;;) {
+    co_await session_.clock().timer().afterDelay(kAbandonedPollMs * kj::MILLISECONDS);
+    auto* file = files_.findActive(ino);
+    if (file == nullptr || !flusher_.isAbandonedAndStuck(*file)) continue;
+    if (ifAbandoned == IfAbandoned::KEEP) co_return Errno::OK;
+    flusher_.discardIfAbandonedAndStuck(*file);
+  }
+}
+
+Task<Errno> FileSyncer::saveAll(IfAbandoned ifAbandoned, kj::Function<void()> onProgress) {
+  std::vector<InodeId> inos;
+  for (auto* file : files_.all()) {
+    if (file->isUnsaved()) inos.push_back(file->ino());
   }
   Errno result = Errno::OK;
-  auto syncOne = [this, &inos, &result](size_t index) {
-    return kj::Promise<Errno>(fsync(inos[index], false)).then([&result](Errno err) {
+  auto saveOne = [&](size_t index) {
+    auto saved = detached<Errno>(tasks_, fsync(inos[index], false));
+    return saved.exclusiveJoin(untilAbandoned(inos[index], ifAbandoned)).then([&](Errno err) {
+      onProgress();
       if (err != Errno::OK) result = err;
     });
   };
-  co_await forEachIndex(inos.size(), kFilesAtOnce, syncOne);
+  co_await forEachIndex(inos.size(), kFilesAtOnce, saveOne);
+  co_return result;
+}
+
+Task<Errno> FileSyncer::syncFiles(bool isFsync) {
+  auto result = co_await saveAll(isFsync ? IfAbandoned::KEEP : IfAbandoned::DISCARD, []() {});
   for (auto file : files_.all()) {
     if (auto err = file->errors().takeForMount(isFsync); err != Errno::OK) result = err;
   }

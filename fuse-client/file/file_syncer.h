@@ -15,7 +15,7 @@ namespace dfs {
 class FileSyncer {
  public:
   FileSyncer(Session& session, KernelCache& kernel, OpLog& oplog, MetadataClient& metadata,
-             FileTable& files, Flusher& flusher);
+             FileTable& files, Flusher& flusher, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(FileSyncer);
 
   Task<Errno> fsync(InodeId ino, bool dataOnly);  // leaves earlier losses to the caller
@@ -24,9 +24,15 @@ class FileSyncer {
   bool takeLostChange(InodeId ino, FileHandle handle, bool isRoot);
   // Whether an fsync through that handle of a file or directory, if any, must report a lost metadata change (Y14).
 
+  // The writes of a removed file that is stuck hold up no sync of the whole mount (G17).
+  enum class IfAbandoned { KEEP, DISCARD };
+  Task<Errno> saveAll(IfAbandoned ifAbandoned, kj::Function<void()> onProgress);
+  // It leaves earlier losses to the caller, and calls `onProgress` after each file.
+
   // These report write errors once, and leave them for each file's own fsync.
   Task<Errno> fsyncAll();               // files and metadata (Y5)
-  Task<Errno> syncFiles(bool isFsync);  // else errors that were reported before do not count
+  Task<Errno> syncFiles(bool isFsync);  // Otherwise the process is about to end or be replaced,
+                                        // and errors that were reported before do not count.
 
  private:
   using Which = PendingIo::Which;
@@ -37,6 +43,7 @@ class FileSyncer {
   };
 
   Task<Errno> fsyncOnce(InodeId ino, bool dataOnly);
+  Task<Errno> untilAbandoned(InodeId ino, IfAbandoned ifAbandoned);  // Only KEEP ever resolves.
 
   Session& session_;
   KernelCache& kernel_;
@@ -44,6 +51,7 @@ class FileSyncer {
   MetadataClient& metadata_;
   FileTable& files_;
   Flusher& flusher_;
+  kj::TaskSet& tasks_;
   std::map<InodeId, ReportedLoss> reported_;
   uint64_t streakEndsMs_ = 0;  // bootMs
 };

@@ -27,6 +27,17 @@ void Flusher::publishInBackground(File& file) {
   tasks_.add(publish(kj::addRef(file)).ignoreResult());
 }
 
+bool Flusher::isAbandonedAndStuck(const File& file) {
+  return file.isAbandoned() && file.isStuck(session_.pools());
+}
+
+void Flusher::discardIfAbandonedAndStuck(File& file) {
+  if (!isAbandonedAndStuck(file) || file.lease().isSuspended()) return;
+  KJ_LOG(WARNING, "a removed file's stores are down, and its unsynced writes are discarded",
+         file.ino());
+  listener_->interrupt(file, Cause::DISCARD);
+}
+
 bool Flusher::mayCommitTimesFirst(File& file) {
   // A wrong guess costs a commit, and nothing else.
   const auto& contents = file.contents();

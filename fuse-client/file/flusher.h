@@ -23,6 +23,7 @@ class Flusher final : public QuotaCredits::Listener {
   enum class Cause {
     STORES,       // They are down, or have lost or failed a write.
     NAME_SERVER,  // It refuses the commit, so the lease may have kept nobody out.
+    DISCARD,      // The file is removed and stuck, and its writes are given up (G17).
   };
   struct Listener {
     virtual void interrupt(File& file, Cause cause) = 0;
@@ -38,6 +39,8 @@ class Flusher final : public QuotaCredits::Listener {
   KJ_DISALLOW_COPY(Flusher);
   void setListener(Listener& listener) { listener_ = &listener; }  // before the first write
   void interrupt(File& file) { listener_->interrupt(file, Cause::STORES); }
+  bool isAbandonedAndStuck(const File& file);
+  void discardIfAbandonedAndStuck(File& file);  // The trash then lacks its unsynced writes (G17).
 
   kj::Promise<Errno> publish(kj::Own<File> file);
   // All writes that were answered before this call. Runs to its end even if the promise is dropped. Does nothing without the lease.

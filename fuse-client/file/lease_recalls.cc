@@ -161,11 +161,6 @@ Task<void> LeaseRecalls::release(kj::Own<File> file, bool isSuspended) {
   co_await sendRelease(file->ino(), sequence, isSuspended);
 }
 
-void LeaseRecalls::discardIfStuck(File& file) {
-  if (file.unlinked() && !file.isOpen() && file.isStuck(session_.pools()))
-    interrupt(file, Flusher::Cause::STORES);
-}
-
 void LeaseRecalls::interrupt(File& file, Flusher::Cause cause) {
   if (!file.held() || file.lease().isSuspended()) return;
   if (!file.lease().recalled()) file.lease().beginRecall(env_.clock.bootMs());

@@ -42,7 +42,6 @@ class LeaseRecalls final : public Mutations::Listener, public Flusher::Listener 
                     schema::Callback::ReportResults::Builder results);
   // In place of a recall, if the file is being written and keeps its committed size (G15).
   void releaseIdle(File& file);    // REQUIRES: held, and file.idle()
-  void discardIfStuck(File& file);  // the writes of one that is removed and closed (G17)
   void addClaims(Claims& claims);  // leases and pins
   void interrupt(File& file, Flusher::Cause cause) override;
   void grantAbandoned(InodeId file, uint64_t sequence) override { recall(file, sequence); }

@@ -5,10 +5,6 @@
 namespace dfs {
 namespace {
 
-bool isAbandoned(const File& file) {
-  return file.unlinked() && !file.isOpen();
-}
-
 bool hasWork(const File& file) {
   return file.dirty() || !file.contents().journal().empty();
 }
@@ -68,11 +64,12 @@ void Recovery::sessionEnded(SessionId session) {
 }
 
 void Recovery::takeWrites(File& file, Flusher::Cause cause) {
-  // A replay that is in progress starts again.
+  // A replay that is in progress starts again, unless its writes are given up.
+  if (file.recovering() && cause == Flusher::Cause::DISCARD)
+    recovering_.at(file.ino())->isDiscarded = true;
   if (file.recovering() || !hasWork(file)) return;
-  // The trash may keep a removed file, so its writes are repeated unless nobody takes them (G17).
-  if (isAbandoned(file) && (cause != Flusher::Cause::STORES || file.isStuck(session_.pools())))
-    return;
+  // The trash may keep a removed file, so its writes are repeated too (G17).
+  if (file.isAbandoned() && (cause != Flusher::Cause::STORES || !recoversWork_)) return;
   if (!recoversWork_) file.loseData("its writes were interrupted before they were synced");
   KJ_LOG(WARNING, "a file's unsynced writes are interrupted, and will be repeated", file.ino());
   bool isReserved = cause == Flusher::Cause::STORES;
@@ -261,7 +258,8 @@ Task<void> Recovery::replayOrKeep(File& file, Unsaved& work) {
   if (err == Errno::OK && hasWrites)
     KJ_LOG(INFO, "interrupted writes are committed", name, file.ino());
   // Whoever removes a file that is reserved discards its writes.
-  if (err != Errno::OK && unsaved.reservation && isAbandoned(file)) co_return;
+  if (err != Errno::OK && (unsaved.reservation || work.isDiscarded) && file.isAbandoned())
+    co_return;
   if (err != Errno::OK && hasWrites) {
     bool lacksRoom = err == Errno::NO_SPACE || err == Errno::QUOTA;
     file.kernel().markStale();
@@ -283,7 +281,7 @@ Task<Errno> Recovery::untilUninterrupted(File& file, kj::Function<kj::Promise<Er
   auto err = Errno::IO;
   auto suspensions = file.lease().suspensions();
   auto wasSuspended = [&]() {
-    return suspensions != file.lease().suspensions() && !isAbandoned(file);
+    return suspensions != file.lease().suspensions() && !recovering_.at(file.ino())->isDiscarded;
   };
   for (uint64_t era = 0; err == Errno::IO && (era != session_.era() || wasSuspended());) {
     era = session_.era();

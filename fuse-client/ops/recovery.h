@@ -47,6 +47,7 @@ class Recovery final : public LeaseRecalls::Listener, public Journals::Listener 
     UnsavedFile file;
     WriteJournal pages;      // These follow the journal of `file`, in the next round of the replay.
     bool needsCopy = false;  // even if it is committed
+    bool isDiscarded = false;  // The replay ends at its next interruption.
     bool isInherited = false;  // A crashed process has held its lease to the end.
   };
 

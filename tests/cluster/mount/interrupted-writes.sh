@@ -8,10 +8,11 @@ up --stores 2 --mounts 2 --replicas 2
 pid=$(member mounts pid)
 extra_cleanup() { kill -CONT "$pid"; }
 mapfile -t boot_ids < <(ask status --json | jq -r '.stores[] | "/run/dfs/\(.uuid).since"')
-reboot_stores() {
+reboot_stores() { # [COMMAND...]: it runs while they are down
   dev kill store1
   dev kill store2
   rm "${boot_ids[@]}"
+  if [ $# -gt 0 ]; then "$@" && until_true 60 status_has CHAINS_WAITING && sleep 1; fi
   dev start store1
   dev start store2
 }
@@ -36,6 +37,14 @@ reboot_stores
 until_true 60 healthy || fail "the stores do not return"
 "$DFS" snapshot create "$M2/kept" after > /dev/null
 cmp "$ROOT/files/1" "$M2/kept/.snap/after/1" || fail "the snapshot lacks a closed file's data"
+
+say "the trash gets the writes of a file that is removed while its stores are down"
+"$DFS" keep "$M1/kept" --days 1 > /dev/null
+cp "$ROOT/files/2" "$M1/kept"
+reboot_stores rm "$M1/kept/2"
+until_true 60 healthy || fail "the stores do not return"
+"$DFS" trash restore "$M2/kept/2" > /dev/null
+cmp "$ROOT/files/2" "$M2/kept/2" || fail "the trash lacks a removed file's data"
 
 say "the session ends while a mapping has unsaved stores"
 head -c 8192 /dev/zero | tee "$M1/alone" > "$M1/shared"

@@ -28,10 +28,13 @@ struct CutHistory : CrashRecords, History {
     machineOf("names").disk.setDelayUs(5, 60, 10'000'000,
                                        10'000'000);  // no sync ends before the cut
   }
-  void cutStores() {
+  void stopStores() {
     pass(100);
     for (uint32_t i : {0, 1}) powerCutStore(i);
     for (auto& [disk, copy] : marked) disk->putBack(copy);
+  }
+  void cutStores() {
+    stopStores();
     startAll();
   }
   void cutNames(uint64_t afterMs = 100) {
