@@ -46,9 +46,10 @@ kj::Promise<schema::Errno> startFairly(FairQueue& queue, SessionId id, Params pa
     if (!queue.mustWait(id)) return start();
     return startInTurn(queue.turn(id, FairQueue::kCallWork + work), start);
   } else if constexpr (std::is_same_v<Params, schema::Session::PublishManyParams::Reader>) {
-    // It does not wait: an fsync or a recall may depend on it.
-    queue.charge(id, params.getCalls().size() * FairQueue::kCommandWork);
-    return start();
+    auto work = params.getCalls().size() * FairQueue::kCommandWork;
+    queue.charge(id, work);
+    if (!queue.mustWait(id)) return start();
+    return startInTurn(queue.turn(id, FairQueue::kCallWork + work), start);
   } else if constexpr (ListingResults<Results>) {
     auto listed = queue.mustWait(id) ? startInTurn(queue.listingTurn(id), start) : start();
     return listed.then([&queue, id, results](schema::Errno err) {
