@@ -110,7 +110,11 @@ void Sessions::beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>&
 }
 
 kj::Promise<void> Sessions::recallAllLeases() {
-  return calls_.wrap(leases_.recall(leases_.table().allHeld(InodeId(), leases_.table().size())));
+  auto& table = leases_.table();
+  auto inos = table.allHeld(InodeId(), table.size());
+  for (auto [ino, session] : table.suspended()) inos.push_back(ino);
+  kj::Promise<void> recalled = barrier_.recallEvenIfStuck(kj::mv(inos));
+  return calls_.wrap(kj::mv(recalled));
 }
 
 Sessions::Counters Sessions::counters() {

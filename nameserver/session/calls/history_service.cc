@@ -83,7 +83,7 @@ kj::Promise<void> HistoryService::recallWriters(const std::vector<PastVersion>& 
   std::vector<InodeId> inos;
   inos.reserve(entries.size());
   for (auto& entry : entries) inos.push_back(entry.attr.ino);
-  return leases_.recallEvenIfStuck(inos);
+  return barrier_.recallEvenIfStuck(kj::mv(inos));
 }
 
 Task<Errno> HistoryService::lookupAt(CallOrigin caller, Rpc::LookupAtParams::Reader params,
@@ -106,7 +106,7 @@ Task<Errno> HistoryService::lookupAt(CallOrigin caller, Rpc::LookupAtParams::Rea
   auto hold = co_await leases_.table().use(directory, caller.session);
   co_await confirmQuery(replicator_, params);
   auto found = look();
-  if (found.ok() && leases_.table().holder(found->attr.ino)) {
+  if (found.ok() && leases_.table().holderOrReserver(found->attr.ino)) {
     hold = nullptr;
     hold = co_await leases_.table().use(found->attr.ino, whoMayHold(found->attr, caller));
     co_await confirmQuery(replicator_, params);
@@ -148,7 +148,7 @@ Task<Errno> HistoryService::readdirAt(CallOrigin caller, Rpc::ReaddirAtParams::R
     list[i].setIno(inode.attr.ino.value);
     list[i].setKind(inode.attr.kind);
     list[i].setCookie(cookie);
-    if (snapshot != 0 || !leases_.table().holder(inode.attr.ino))
+    if (snapshot != 0 || !leases_.table().holderOrReserver(inode.attr.ino))
       toWire(inode.attr, list[i].initAttr());  // G10
   }
   co_return Errno::OK;
@@ -161,7 +161,7 @@ Task<Errno> HistoryService::versions(CallOrigin caller, Rpc::VersionsParams::Rea
   auto names = split(meta::textOf(scope.getPath()), '/');
   InodeId at(scope.getDirectory());
   for (size_t i = 0; at; ++i) {  // along the path, as far as it is there
-    co_await leases_.recall(at);
+    co_await barrier_.recallEvenIfStuck(std::vector(1, at));
     if (i == names.size()) break;
     auto found = queries_.lookup(at, meta::bytesOf(names[i]));
     at = found.ok() ? found->ino : InodeId();

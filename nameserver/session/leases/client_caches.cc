@@ -33,8 +33,8 @@ ClientCaches::ClientCaches(Env& env, Queries& queries, SessionTable& sessions, L
 }
 
 bool ClientCaches::allowAttributes(SessionId id, const InodeAttr& attr, InodeId listedIn) {
-  // A lease holder changes its file without invalidations.
-  auto holder = leases_.holder(attr.ino);
+  // A lease holder changes its file without invalidations, and a reserved file lacks writes (S8).
+  auto holder = leases_.holderOrReserver(attr.ino);
   if (!attr.settled || (holder && holder != id)) return false;
   if (attr.kind == schema::Kind::DIRECTORY || attr.nlink != 1)
     return watches_.mayKeep(id, attr.ino);

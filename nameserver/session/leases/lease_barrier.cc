@@ -112,6 +112,24 @@ std::vector<InodeId> LeaseBarrier::suspendedIn(InodeId top) {
   return files;
 }
 
+kj::Promise<void> LeaseBarrier::recallAll(InodeId top) {
+  auto inos = heldIn(top);
+  std::ranges::copy(suspendedIn(top), std::back_inserter(inos));
+  return recall(kj::mv(inos), false);
+}
+
+Task<void> LeaseBarrier::recallEvenIfStuck(std::vector<InodeId> files) {
+  co_await recall(files, true);
+  std::erase_if(files, [this](InodeId ino) { return !leases_.suspended().contains(ino); });
+  if (files.empty()) co_return;
+  co_await awaitReplays(files);
+  co_await recall(kj::mv(files), true);
+}
+
+kj::Promise<bool> LeaseBarrier::awaitReplays(std::vector<InodeId> files) {
+  return endsWithin(kReplayBeginsWithinMs, awaitHolders(env_.clock, leases_, kj::mv(files)));
+}
+
 kj::Promise<void> LeaseBarrier::recallDirectories(InodeId top, SessionId except) {
   if (leases_.heldCount(except) == leases_.size()) return kj::READY_NOW;
   // Whichever is smaller, so that `chmod -R` does not go through all leases for each directory.
@@ -129,7 +147,7 @@ Task<void> LeaseBarrier::recall(std::vector<InodeId> inos, bool evenIfStuck) {
   while (!inos.empty()) {
     kj::Vector<kj::Promise<void>> returned;
     for (; !inos.empty() && returned.size() < kRecallsAtOnce; inos.pop_back()) {
-      if (!leases_.holder(inos.back())) continue;
+      if (!leases_.holderOrReserver(inos.back())) continue;
       auto hold = evenIfStuck ? leases_.useEvenIfStuck(inos.back(), SessionId())
                               : leases_.use(inos.back(), SessionId());
       returned.add(hold.ignoreResult().eagerlyEvaluate(nullptr));
@@ -184,7 +202,7 @@ Task<Outcome<uint64_t>> LeaseBarrier::drainAndPropose(InodeId top, CommandMessag
     if (auto files = suspendedIn(top); !files.empty() && !std::exchange(hasAwaitedReplays, true)) {
       // Their writes can be replayed unless they are stuck, and the next round shows that (S8).
       closures.clear();
-      co_await endsWithin(kReplayBeginsWithinMs, awaitHolders(env_.clock, leases_, kj::mv(files)));
+      co_await awaitReplays(kj::mv(files));
       untilMs = env_.clock.bootMs() + kDrainMs;
       continue;
     }

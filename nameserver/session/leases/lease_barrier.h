@@ -26,9 +26,11 @@ class LeaseBarrier {
   KJ_DISALLOW_COPY(LeaseBarrier);
 
   // A tree includes its top, which may also be a file. These two recall what is held now.
-  kj::Promise<void> recallAll(InodeId top) { return recall(heldIn(top), false); }
+  kj::Promise<void> recallAll(InodeId top);
   kj::Promise<void> recallDirectories(InodeId top, SessionId except);
   // Their holders may have removals that they have not sent yet (D3).
+  Task<void> recallEvenIfStuck(std::vector<InodeId> files);
+  // It waits for writes that are replayed (S8), but not for those that are stuck (G17).
 
   class Closure {
     // While it lives, blocks() is true in its tree.
@@ -66,6 +68,7 @@ class LeaseBarrier {
  private:
   std::vector<InodeId> heldIn(InodeId top);
   Task<void> recall(std::vector<InodeId> inos, bool evenIfStuck);
+  kj::Promise<bool> awaitReplays(std::vector<InodeId> files);  // until they have begun
   Task<void> recallUntilFree(InodeId top, Closures& closures);
   Task<bool> drainWithBreaks(InodeId top, Closures& closures, uint64_t untilMs);
   kj::Promise<bool> endsWithin(uint64_t patienceMs, kj::Promise<void> work);

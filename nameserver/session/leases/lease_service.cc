@@ -198,13 +198,6 @@ kj::Promise<void> LeaseService::recall(const std::vector<InodeId>& inos) {
   return kj::joinPromises(recalls.finish());
 }
 
-kj::Promise<void> LeaseService::recallEvenIfStuck(const std::vector<InodeId>& inos) {
-  auto recalls = kj::heapArrayBuilder<kj::Promise<void>>(inos.size());
-  for (auto ino : inos)
-    recalls.add(table_.useEvenIfStuck(ino, SessionId()).ignoreResult().eagerlyEvaluate(nullptr));
-  return kj::joinPromises(recalls.finish());
-}
-
 void LeaseService::askBack(InodeId ino) {
   constexpr size_t kAskedBackMax = 256;
   constexpr uint64_t kHeardWithinMs = 3'000;

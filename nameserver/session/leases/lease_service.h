@@ -51,7 +51,6 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
 
   Task<void> recall(InodeId ino);  // resolves once nobody has held it for a moment
   kj::Promise<void> recall(const std::vector<InodeId>& inos);
-  kj::Promise<void> recallEvenIfStuck(const std::vector<InodeId>& inos);  // G17
   void startRecall(InodeId ino) { tasks_.add(recall(ino)); }
   void askBack(
       InodeId ino);  // a recall that is given up, or not begun, before it would evict anybody

@@ -95,7 +95,7 @@ void LeaseTable::addUse(Entry& entry, SessionId session) {
 }
 
 bool LeaseTable::blocked(const Entry& entry, SessionId session, Kind kind, bool evenIfStuck) {
-  if (entry.reservedFor && session && entry.reservedFor != session && !evenIfStuck) return true;
+  if (entry.reservedFor && entry.reservedFor != session && !evenIfStuck) return true;
   if (entry.holder && entry.holder != session) return true;
   if (kind == Kind::USE) return entry.granting && entry.granting != session;
   return entry.granting || entry.uses > 0;

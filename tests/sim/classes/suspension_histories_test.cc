@@ -1,5 +1,6 @@
 // G17: a dead disk under a directory with one replica concerns only the files on it.
 
+#include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/snapshots.h"
 #include "tests/sim/mixed_history.h"
 #include "tests/sim/seeds.h"
@@ -114,6 +115,16 @@ TEST(SuspensionHistories, G17AFileWithStuckWritesCanBeListedAndRemovedFromAnyMou
   }
 }
 
+TEST(SuspensionHistories, G17AStuckFileHoldsUpNeitherItsVersionsNorAnFsck) {
+  ScratchHistory c;
+  EXPECT_EQ(c.get(c.writingAt(kUnitBytes, "more")).err(), Errno::OK);
+  c.killVictim();
+  EXPECT_TRUE(c.get(c.vfs(1).past().versions({c.scratch, "tmp", {}}), 10'000).ok());
+  EXPECT_TRUE(c.done(10'000, c.member(c.leader().value())->leader()->sessions.recallAllLeases()));
+  c.reviveVictim();
+  EXPECT_TRUE(c.readAll(c.ino()) == c.expected);
+}
+
 TEST(SuspensionHistories, G17AReaderThatWaitsForTheFileGetsItWithItsSuspendedWrites) {
   ScratchHistory c;
   auto handle = c.get(c.vfs(1).open(c.ino(), O_RDONLY, {}))->handle;
@@ -209,7 +220,8 @@ struct SuspendingHistory : ScratchHistory {
   }
   uint32_t stepUntilReleased(uint32_t stepsMax) {  // returns the number of steps
     uint32_t steps = 0;
-    for (; steps < stepsMax && member(leader().value())->leader()->sessions.isLeased(ino()); ++steps)
+    for (; steps < stepsMax && member(leader().value())->leader()->sessions.isLeased(ino());
+         ++steps)
       world.time.timer.afterDelay(20 * kj::MICROSECONDS).wait(world.scope);
     return steps;
   }

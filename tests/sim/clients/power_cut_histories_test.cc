@@ -1,5 +1,6 @@
 // A mount repeats the writes that its stores lose in a power cut (S8), or reports them (Y11).
 
+#include "fuse-client/vfs/past.h"
 #include "tests/sim/clients/cut_history.h"
 
 namespace dfs {
@@ -18,6 +19,62 @@ TEST(PowerCutHistories, S8ALostAppendIsWrittenAgain) {
     c.expectWhole(file, "f", both);
     EXPECT_EQ(c.append(file.opened.handle, "aa"), Errno::OK);
     EXPECT_EQ(c.runs(1, "f"), both + " 2a");
+  }
+}
+
+TEST(PowerCutHistories, S8NoLookupCachesAFileBetweenItsReleaseAndItsReplay) {
+  // The kernel's lookups recall nothing, so they may show the committed size but must not keep it.
+  CutHistory c;
+  auto file = c.synced("f", "s");
+  c.markStores();
+  ASSERT_EQ(c.append(file.opened.handle, "nn"), Errno::OK);
+  c.cutStores();
+  c.world.network.setDelayUs(2000, 2000);
+  auto lookUpUntilReplayed = [](CutHistory& history) -> Task<void> {
+    for (uint64_t size = 1; size == 1;) {
+      auto calls = history.nameCalls(1);
+      auto found = co_await history.vfs(1).lookup(kRootInode, "f", true);
+      history.vfs(1).forget(found->ino, 1);
+      size = found->size;
+      if (history.nameCalls(1) != calls) continue;
+      EXPECT_EQ(size, 3U);
+      co_return;
+    }
+  };
+  EXPECT_TRUE(c.done(60'000, lookUpUntilReplayed(c)));
+  c.expectWhole(file, "f", "1s 2n");
+}
+
+TEST(PowerCutHistories, S8AListingOfTheTrashWaitsForAReplay) {
+  CutHistory c;
+  ASSERT_TRUE(c.get(c.vfs(0).past().keep(kRootInode, {7, 0}, {})).ok());
+  c.markStores();
+  c.get(c.vfs(0).release(c.makeWritten("f", "unsynced").opened.handle));
+  ASSERT_EQ(c.get(c.vfs(0).unlink(kRootInode, "f", {})), Errno::OK);
+  c.cutStores();
+  auto trash = c.get(c.vfs(1).past().deleted({kRootInode, "", {}}, false, ""))->entries;
+  ASSERT_EQ(trash.size(), 1U);
+  EXPECT_EQ(trash[0].attr.size, 8U);
+}
+
+TEST(PowerCutHistories, G17TheTrashGetsTheWritesOfAFileThatIsRemovedWhileItsStoresAreDown) {
+  for (uint32_t by : {0, 1}) {
+    CutHistory c;
+    ASSERT_TRUE(c.get(c.vfs(0).past().keep(kRootInode, {7, 0}, {})).ok());
+    c.markStores();
+    c.get(c.vfs(0).release(c.makeWritten("f", "unsynced").opened.handle));
+    c.stopStores();
+    c.pass(15'000);  // The stores are found to be down.
+    EXPECT_EQ(c.get(c.vfs(by).unlink(kRootInode, "f", {})), Errno::OK);
+    c.pass(3000);
+    EXPECT_EQ(c.get(c.vfs(0).fsync(kRootInode, false), 5000), Errno::OK);
+    c.pass(20'000);
+    c.startAll();
+    ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
+    auto trash = c.get(c.vfs(1).past().deleted({kRootInode, "", {}}, false, ""))->entries;
+    ASSERT_EQ(trash.size(), 1U) << by;
+    auto kept = c.get(c.vfs(1).past().reach(trash[0]))->ino;
+    EXPECT_EQ(c.read(1, c.get(c.vfs(1).open(kept, O_RDONLY, {}))->handle), "unsynced") << by;
   }
 }
 
