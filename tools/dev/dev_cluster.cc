@@ -389,7 +389,11 @@ void DevCluster::launchMount(Json& m) {
   fs::create_directories(path,
                          ec);  // a dead mount cannot even be looked at: dfs-mount cleans it up
   // Without a supervisor, the pid in cluster.json is the whole mount.
-  run(m, {"dfs-mount", path, "-f", "-o", "norecover", "--nameserver", nameServerAddresses()});
+  std::string options = "norecover";
+  // An option on the command line replaces those of the environment.
+  if (const char* own = getenv("DFS_OPTION"); own != nullptr && *own != 0)
+    options += std::string(",") + own;
+  run(m, {"dfs-mount", path, "-f", "-o", options, "--nameserver", nameServerAddresses()});
 }
 
 LocalDaemon DevCluster::daemonOf(const Json& m) const {
