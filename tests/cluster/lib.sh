@@ -107,7 +107,7 @@ look_on() { # Another mount reads names, attributes and beginnings of files all 
   [ ! -e "$ROOT/looker" ] || return 0 # it goes on with a cluster that was started again
   ns=$(python3 -c "import json, sys; print(json.load(open(sys.argv[1]))['nameservers'][0]['address'])" "$ROOT/c/cluster.json")
   mkdir "$ROOT/looker"
-  "$DFS_MOUNT" "$ROOT/looker" --nameserver "$ns" --log-file "$ROOT/looker.log" -o noatime # tests look at access times
+  "$DFS_MOUNT" "$ROOT/looker" --nameserver "$ns" --log-file "$ROOT/looker.log" -o noatime,norecover # tests look at access times
   while kill -0 $$ && sleep 0.1; do # files vanish and servers fail meanwhile
     timeout 30 find "$ROOT/looker" -xdev -type f -size -100k -exec head -q -c 100 {} + || true
   done > /dev/null 2>&1 < /dev/null &
