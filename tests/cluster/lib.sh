@@ -97,7 +97,8 @@ mount_in_container() { # DIRECTORY: dfs-mount gets its own PID namespace and /pr
   mkdir -p "$1"
   mount --bind --make-shared "$1" "$1"
   unshare --pid --fork --kill-child --mount-proc --propagation unchanged \
-    "$DFS_MOUNT" "$1" -f -o norecover --config /dev/null --nameserver "$(name_servers address | paste -sd ,)" &> "$ROOT/c/log/${1##*/}.log" &
+    "$DFS_MOUNT" "$1" -f -o "norecover${DFS_OPTION:+,$DFS_OPTION}" --config /dev/null \
+    --nameserver "$(name_servers address | paste -sd ,)" &> "$ROOT/c/log/${1##*/}.log" &
   CONTAINERS+=($!)
   disown $!
   until_true 60 grep -qE " $1 .* fuse(blk)?.dfs " /proc/self/mountinfo || fail "the container does not mount $1"
