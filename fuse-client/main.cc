@@ -320,7 +320,7 @@ int runHelper(const std::vector<std::string>& args) {
   return run(a, "mount.dfs", static_cast<int>(all.size()), argvOf(all).data());
 }
 
-int takeOver(kj::Own<InheritedState> state, const std::vector<std::string>& lostLocks = {}) {
+int takeOver(kj::Own<InheritedState> state) {
   int code = kExitFailed;
   auto failed = kj::runCatchingExceptions([&]() {
     if (state->failure().empty()) requireKnownFormat(state->get());
@@ -336,7 +336,6 @@ int takeOver(kj::Own<InheritedState> state, const std::vector<std::string>& lost
     if (kj::runCatchingExceptions([&]() { Log tried(logOptions); }) != nullptr)
       logOptions.file.clear();
     Log log(logOptions);
-    logLostLocks(lostLocks, options.mountpoint);
     code = serveInherited(options, state);
     leaveEmbedded(kj::mv(cluster));
   });
@@ -352,7 +351,7 @@ int recoverFromCrash(WorkerRestart restart) {
     std::cerr << "dfs-mount: " << sentenceOf(*e) << "\n";
     return kExitFailed;
   }
-  return takeOver(kj::mv(crashed->state), crashed->lostLocks);
+  return takeOver(kj::mv(crashed->state));
 }
 
 int runMountProgram(int argc, char** argv) {

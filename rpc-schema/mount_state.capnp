@@ -244,7 +244,7 @@ struct ClientState {
     flags @2 :Int32;
     direct @3 :Bool;
     outlivedSession @4 :Bool;
-    failed @5 :Bool;           # U7
+    unused @5 :Bool;
     request @6 :UInt64;        # only in the RecoveryTable: the kernel's, which opened it
     uid @7 :UInt32 = 0xffffffff;  # who opened it; the default: unknown
   }
@@ -253,6 +253,11 @@ struct ClientState {
     held @0 :List(N.FileLock);
     lost @1 :List(N.FileLock);
     handles @2 :List(UInt64);
+    lowered @3 :List(N.FileLock);  # These write locks return if the owner's pending call for a read lock is refused (U7).
+
+    # Only the RecoveryTable has the following fields.
+    changed @4 :N.FileLock;  # It names the owner, and the span in which `held` and `lost` replace those of earlier records.
+    isGivenUp @5 :Bool;      # That call was interrupted, so the kernel may not repeat it.
   }
 
   struct LostCreate { thread @0 :Int32; directory @1 :UInt64; name @2 :Data; }  # G8

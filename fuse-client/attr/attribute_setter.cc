@@ -29,8 +29,7 @@ kj::Promise<Outcome<Attr>> AttributeSetter::setattr(InodeId ino, SetAttr set,
   };
   bool openForWrite = false;
   KJ_IF_MAYBE(number, handle) {
-    if (set.size && (locks_.holders().lost(*number) || files_.hasFailed(*number)))
-      return Outcome<Attr>(Errno::IO);
+    if (set.size && locks_.holders().lost(*number)) return Outcome<Attr>(Errno::IO);
     if (set.size) set.onlyEra = locks_.holders().eraOf(*number);
     KJ_IF_MAYBE(h, files_.findHandle(*number)) {
       openForWrite = (h->flags & O_ACCMODE) != O_RDONLY;

@@ -301,7 +301,6 @@ uint64_t Attributes::timeoutMs(Attr& attr) {
       own = file->held() && !file->lease().recalled();
       asks |= file->isOpen() && accesses_.due(attr.ino);
       asks |= file->isSuspended() || (!file->isOpen() && !file->io().allAnswered());
-      asks |= files_.hasFailedHandle(*file);  // cached pages would serve its reads
     }
     if (asks || (!own && !cache_.isAttributes(attr.ino, attr.ctime))) return 0;
     return kernel_.fileTimeouts().give(attr.ino, attr.mode, attr.uid, attr.gid,

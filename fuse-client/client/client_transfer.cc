@@ -102,20 +102,19 @@ void ClientTransfer::restore(schema::ClientState::Reader from) {
 
 void ClientTransfer::restoreAfterCrash(schema::ClientState::Reader from) {
   parts_.kernel.assumeUnknownTimeouts();
-  for (auto handle : from.getHandles()) {
-    if (parts_.sqlite.refuses(0, InodeId(handle.getIno()))) parts_.files.fail(handle.getNumber());
-  }
   for (auto id : from.getSession().getCrashed()) predecessor_.sessions.emplace_back(id);
   for (auto ino : from.getCrash().getLockedFiles()) predecessor_.locked.emplace_back(ino);
   parts_.recovery.restore(from.getCrash(), predecessor_);
 }
 
 void ClientTransfer::resume() {
+  auto lost = parts_.locks.holders().lostBy(0);
+  std::set<InodeId> lostLocks(lost.begin(), lost.end());
   for (auto* file : parts_.files.all()) {
     if (predecessor_.sessions.empty()) {
       file->kernel().leaseReturned();
-    } else if (parts_.files.hasFailedHandle(*file)) {
-      (void)file->kernel().invalidatePages();
+    } else if (lostLocks.contains(file->ino())) {
+      (void)file->kernel().invalidatePages();  // The crash may have come before S3 had done so.
     }
   }
   parts_.oplog.awaitInherited(parts_.recovery.replayOf(predecessor_));

@@ -27,7 +27,6 @@ class ClientTransfer final : public StateTransfer {
     BlockIdCache& blockIds;
     FileTable& files;
     Locks& locks;
-    SqliteFence& sqlite;
     Flusher& flusher;
     SplitAppends& splitAppends;
     InodeRefs& refs;

@@ -99,7 +99,6 @@ bool FileTable::close(FileHandle handle) {
   if (found == handles_.end()) return false;
   found->second.file->closed(handle, found->second.flags);
   handles_.erase(found);
-  failed_.erase(handle);
   recorder_.erase(RecordKind::HANDLE, handle);
   return true;
 }
@@ -107,11 +106,6 @@ bool FileTable::close(FileHandle handle) {
 void FileTable::closeAll(InodeId ino) {
   auto* file = findActive(ino);
   while (file != nullptr && file->isOpen()) close(*file->handles().begin());
-}
-
-void FileTable::fail(FileHandle handle) {
-  failed_.insert(handle);
-  record(handle);
 }
 
 std::set<FileHandle> FileTable::mappersWith(FileHandle handle) {
@@ -130,29 +124,11 @@ std::set<FileHandle> FileTable::mappersWith(FileHandle handle) {
   return mappers;
 }
 
-void FileTable::checkWriteback(FileHandle handle) {
-  if (failed_.empty() || !handles_.contains(handle)) return;
-  auto& file = *handles_.at(handle).file;
-  auto mappers = mappersWith(handle);
-  if (std::ranges::none_of(mappers, [this](FileHandle one) { return hasFailed(one); })) return;
-  file.loseData("its pages are shared with a program that has lost its locks in a crash");
-  file.kernel().markStale();
-  written_.insert(file.ino());
-  record(file);
-  for (auto one : mappers) fail(one);
-}
-
 bool FileTable::hasSeveralUsers(const File& file) const {
   if (file.openCount() < 2) return false;
   auto uid = handles_.at(*file.handles().begin()).uid;
   auto isAnothers = [&](FileHandle handle) { return handles_.at(handle).uid != uid; };
   return uid == kUnknownUid || std::ranges::any_of(file.handles(), isAnothers);
-}
-
-bool FileTable::hasFailedHandle(const File& file) const {
-  return !failed_.empty() && std::ranges::any_of(file.handles(), [this](FileHandle handle) {
-    return hasFailed(handle);
-  });
 }
 
 // --- writes ---
@@ -259,7 +235,6 @@ void FileTable::save(FileHandle number, schema::ClientState::Handle::Builder to)
   to.setFlags(handle.flags);
   to.setDirect(handle.direct);
   to.setUid(handle.uid);
-  to.setFailed(hasFailed(number));
 }
 
 void FileTable::save(schema::ClientState::Builder to, uint64_t era) const {
@@ -286,7 +261,6 @@ void FileTable::restore(schema::ClientState::Reader from, uint64_t era) {
     nextHandle_ = saved.getNumber();
     open({get(InodeId(saved.getIno())), saved.getFlags(), saved.getOutlivedSession() ? 0 : era,
           saved.getDirect(), 0, saved.getUid()});
-    if (saved.getFailed()) fail(saved.getNumber());
     if ((saved.getFlags() & O_ACCMODE) != O_RDONLY)
       findActive(InodeId(saved.getIno()))->noteChanged();  // it may be
   }

@@ -66,12 +66,7 @@ class FileTable {
   Handle* findHandle(FileHandle handle);
   bool close(FileHandle handle);  // false: there is none
   void closeAll(InodeId ino);
-  void fail(FileHandle handle);  // until it is closed (U7)
   std::set<FileHandle> mappersWith(FileHandle handle);  // whose stores its write-back may carry
-  void checkWriteback(FileHandle handle);
-  // Fails it, and records a loss, if the pages may hold stores of a mapping whose handle has failed.
-  bool hasFailed(FileHandle handle) const { return failed_.contains(handle); }
-  bool hasFailedHandle(const File& file) const;
   size_t handleCount() const { return handles_.size(); }
   bool hasSeveralUsers(const File& file) const;  // among its handles, or it may have
 
@@ -118,7 +113,6 @@ class FileTable {
   std::map<InodeId, kj::Own<File>> files_;
   std::unordered_map<uint64_t, CachedPages::Summary> summaries_;  // by inode; none is in files_
   std::map<FileHandle, Handle> handles_;
-  std::set<FileHandle> failed_;
   uint64_t nextHandle_ = 1;
   uint64_t recordedHandles_ = 0;  // no successor uses numbers up to this
   Recorder recorder_;

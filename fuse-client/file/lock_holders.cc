@@ -1,6 +1,7 @@
 #include "fuse-client/file/lock_holders.h"
 
 #include <algorithm>
+#include <span>
 
 namespace dfs {
 
@@ -58,6 +59,7 @@ void LockHolders::noteReleased(Holder& holder) {
 void LockHolders::hold(Holder& holder, const FileLock& lock) {
   holder.held.set(lock.span, lock.kind, lock.pid);
   holder.held.noteUser(lock.uid);
+  holder.noteChanged(lock.span);
   holder.pid = lock.pid;
   holder.bytes = holder.sinceMs == nullptr ? lock.span : holder.bytes.with(lock.span);
   if (holder.sinceMs == nullptr) holder.sinceMs = clock_.bootMs();
@@ -65,6 +67,7 @@ void LockHolders::hold(Holder& holder, const FileLock& lock) {
 
 void LockHolders::lower(Holder& holder, LockSpan span, LockKind most) {
   holder.held.lower(span, most);
+  holder.noteChanged(span);
   record(holder);
 }
 
@@ -78,6 +81,7 @@ void LockHolders::lose(Holder& holder, const LockRanges::Range& range) {
     ++losers_;
   }
   holder.lost.set(range.span, range.kind, range.pid);
+  holder.noteChanged(range.span);
 }
 
 void LockHolders::loseAll(Holder& holder) {
@@ -92,6 +96,7 @@ void LockHolders::loseAll(Holder& holder) {
 void LockHolders::forgetLost(Holder& holder, LockSpan span) {
   if (holder.lost.empty()) return;
   holder.lost.set(span, LockKind::NONE);
+  holder.noteChanged(span);
   if (holder.lost.empty()) --losers_;
 }
 
@@ -175,8 +180,7 @@ void LockHolders::sessionEnded() {
     holder->sinceMs = nullptr;
     if (holder->held.empty()) continue;
     loseAll(*holder);
-    holder->held = LockRanges();
-    record(*holder);
+    lower(*holder, LockSpan(), LockKind::NONE);
   }
 }
 
@@ -212,26 +216,47 @@ FileLock LockHolders::blockerHere(const FileLock& lock) const {
   return first;
 }
 
-void LockHolders::record(const Holder& holder) {
-  auto key = reinterpret_cast<uintptr_t>(&holder);
-  if (holder.held.empty() && holder.lost.empty()) {
-    if (holder.sinceMs != nullptr && !oplog_.empty())
-      recorder_.putKey(RecordKind::UNLOCKED_FILE, holder.key.ino.value);
-    recorder_.erase(RecordKind::LOCK_OWNER, key);
+void LockHolders::record(Holder& holder) {
+  if (!recorder_.isOn()) return;
+  auto changed = std::exchange(holder.changed, std::nullopt).value_or(LockSpan{0, 0});
+  auto count = holder.held.size() + holder.lost.size();
+  if (count == 0 && holder.sinceMs != nullptr && !oplog_.empty())
+    recorder_.putKey(RecordKind::UNLOCKED_FILE, holder.key.ino.value);
+
+  // An owner with many ranges appends its changes, until those outweigh the ranges.
+  constexpr size_t kRewrittenRangesMax = 16;
+  auto& records = holder.records;
+  if (count > kRewrittenRangesMax && holder.recordedCount < 3 * count) {
+    records.push_back(nextRecord_++);
+    putRecord(holder, changed);
     return;
   }
-  // A lost lock on the whole file stands for all that a successor cannot reclaim.
-  constexpr size_t kRecordedRangesMax = 64;  // each change rewrites them all
-  std::vector<LockRanges::Range> held;
-  if (holder.held.size() <= kRecordedRangesMax) held = holder.held.all();
-  bool loses = held.size() != holder.held.size() || !holder.lost.empty() ||
-               std::ranges::any_of(holder.ops, [&](auto& op) { return op->mayCost(holder.held); });
+  // The last record comes to cover the whole file, so a crash may leave any of the earlier ones.
+  holder.recordedCount = 0;
+  if (count != 0 && records.empty()) records.push_back(nextRecord_++);
+  if (count != 0 || records.size() > 1) putRecord(holder, LockSpan());
+  auto kept = records.end() - (count == 0 ? 0 : 1);
+  for (auto key : std::span(records.begin(), kept)) recorder_.erase(RecordKind::LOCK_OWNER, key);
+  records.erase(records.begin(), kept);
+}
+
+void LockHolders::putRecord(Holder& holder, LockSpan span) {
+  auto held = holder.held.in(span), lost = holder.lost.in(span), lowered = holder.lowered.all();
+  bool isGivenUp = false;
+  for (auto& op : holder.ops) {
+    if (!op->mayCost(holder.held)) continue;
+    std::ranges::copy(op->lowered.all(), std::back_inserter(lowered));
+    isGivenUp = isGivenUp || op->givenUp();
+  }
+  holder.recordedCount += 1 + held.size() + lost.size() + lowered.size();
+  auto saveRange = [&holder](auto lock, auto& range) { toWire(holder.lockOn(range), lock); };
+  auto key = holder.records.back();
   recorder_.put<schema::ClientState::LockOwner>(RecordKind::LOCK_OWNER, key, [&](auto to) {
-    fillList(to.initHeld(held.size()), held,
-             [&holder](auto lock, auto& range) { toWire(holder.lockOn(range), lock); });
-    if (loses)
-      toWire(holder.lockOn({.span = {}, .kind = LockKind::WRITE, .pid = holder.pid}),
-             to.initLost(1)[0]);
+    toWire(holder.lockOn({.span = span}), to.initChanged());
+    fillList(to.initHeld(held.size()), held, saveRange);
+    fillList(to.initLost(lost.size()), lost, saveRange);
+    fillList(to.initLowered(lowered.size()), lowered, saveRange);
+    to.setIsGivenUp(isGivenUp);
     fillNumbers(to.initHandles(holder.via.size()), holder.via);
   });
 }
@@ -285,7 +310,12 @@ void LockHolders::restore(schema::ClientState::Reader from) {
     for (auto wire : saved.getLost()) {
       auto lock = read(wire);
       holder->lost.set(lock.span, lock.kind, lock.pid);
+      holder->noteChanged(lock.span);
       holder->pid = lock.pid;
+    }
+    for (auto wire : saved.getLowered()) {
+      auto lock = read(wire);
+      holder->lowered.set(lock.span, lock.kind, lock.pid);
     }
     if (holder.get() == nullptr) continue;  // it only waits
     if (!holder->lost.empty()) ++losers_;

@@ -84,6 +84,8 @@ class LockHolders {
     const Key key;
     LockRanges held;  // as far as this mount may rely on it
     LockRanges lost;
+    LockRanges
+        lowered;  // Operation::lowered of calls that a crash has cut off, until their repeat.
     kj::Maybe<uint64_t> sinceMs;  // of its first lock in this session
     LockSpan bytes;               // covers all of its locks since
     uint32_t pid = 0;             // of its last lock
@@ -92,6 +94,11 @@ class LockHolders {
     uint32_t calls = 0;                 // as in beginCall()
     Signal moved;                       // one of these two has changed
 
+    std::optional<LockSpan> changed;  // It covers all changes of `held` and `lost` since record().
+    std::vector<uint64_t> records;    // The keys in the RecoveryTable, ascending.
+    size_t recordedCount = 0;         // The number of those records plus that of their ranges.
+
+    void noteChanged(LockSpan span) { changed = span.with(changed.value_or(span)); }
     FileLock lockOn(const LockRanges::Range& range) const {
       return {key.ino, key.owner, key.space, range.kind, range.span, range.pid, held.uid()};
     }
@@ -132,14 +139,17 @@ class LockHolders {
   std::vector<const Holder*> posixHolders(InodeId ino) const;
   std::vector<FileLock> posixLocks(InodeId ino) const;
   FileLock blockerHere(const FileLock& lock) const;  // of kind NONE if there is none
+  void record(Holder& holder);
+  // Brings the RecoveryTable up to date. On average, that costs as much as the change did.
 
  private:
-  void record(const Holder& holder);
+  void putRecord(Holder& holder, LockSpan span);
 
   Clock& clock_;
   Session& session_;
   OpLog& oplog_;
   Recorder recorder_;
+  uint64_t nextRecord_ = 0;
   std::map<Key, kj::Own<Holder>> holders_;
   std::map<FileHandle, std::set<Key>> byHandle_;  // what was locked through it
   struct Period {

@@ -57,6 +57,14 @@ kj::Promise<Errno> Locks::set(FileHandle via, FileLock lock, bool wait,
   auto holder = holders_.holderOf({lock.ino, lock.space, lock.owner});
   if (lock.kind != LockKind::NONE) holders_.noteVia(*holder, via);
   auto op = kj::refcounted<Operation>(lock, wait, via);
+  if (lock.kind == LockKind::READ) {
+    // The kernel repeats a call that a crash has cut off (U7).
+    for (auto& range : holder->lowered.in(lock.span)) {
+      holder->lowered.set(range.span, LockKind::NONE);
+      op->lowered.set(range.span, range.kind, range.pid);
+      op->unknown = true;
+    }
+  }
   auto answer = kj::newAdaptedPromise<Errno, Asker>(*this, kj::addRef(*op));
   if (wait) {
     auto& o = *op;
@@ -250,6 +258,8 @@ void Locks::callBack(Operation& op) {
 
 void Locks::interrupt(Operation& op) {
   op.interrupted = true;
+  auto* holder = holders_.find({op.lock.ino, op.lock.space, op.lock.owner});
+  if (holder != nullptr && !op.lowered.empty()) holders_.record(*holder);
   if (op.takes() && op.wait && op.ticket != 0) server_.cancel(op.ticket);
   op.changed.wake();
 }
@@ -276,6 +286,7 @@ void Locks::refused(Holder& holder, Operation& op) {
       holders_.lose(holder, range);
     } else {
       holder.held.set(range.span, range.kind, range.pid);
+      holder.noteChanged(range.span);
     }
   }
 }

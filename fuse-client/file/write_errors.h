@@ -35,7 +35,7 @@ class WriteErrors {
   }
   bool unreported() const { return ofFile_ != Errno::OK && !reported_; }
 
-  Errno report(FileHandle handle = 0) {
+  Errno report(FileHandle handle) {
     // For other calls than fsync: the handle's own error, or one that nobody has heard of and no handle has.
     auto err = ofHandles_.empty() && !reported_ ? ofFile_ : of(handle);
     reported_ |= err != Errno::OK;

@@ -137,7 +137,7 @@ CrashedMount::CrashedMount(WorkerRestart restart) {
   fuseStateAfterCrash(records, to.getFuse());
   auto unanswered = recoverRequests(kj::mv(fds[RecoveryFd::REQUESTS]), fds[RecoveryFd::JOURNAL],
                                     fds[RecoveryFd::DEVICE], to.getFuse());
-  lostLocks = stateAfterCrash(records, unanswered, to.getClient());
+  stateAfterCrash(records, unanswered, to.getClient());
   to.getClient().getSession().setRecoveries(restart.crashes);
 
   to.getFuse().setDeviceFd(outgoing.pass(fds[RecoveryFd::DEVICE].release()));
@@ -154,13 +154,6 @@ CrashedMount::CrashedMount(WorkerRestart restart) {
 void requireConnected(int device) {
   pollfd connection{device, 0, 0};
   KJ_REQUIRE(poll(&connection, 1, 0) == 0, "it is no longer mounted");
-}
-
-void logLostLocks(const std::vector<std::string>& files, const std::string& mountpoint) {
-  for (const auto& below : files) {
-    auto file = mountpoint + below;
-    KJ_LOG(ERROR, "locks were lost in a crash", file);
-  }
 }
 
 }  // namespace dfs

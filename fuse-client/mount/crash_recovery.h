@@ -50,10 +50,8 @@ struct CrashedMount {
   // Throws if its records are damaged.
 
   kj::Own<InheritedState> state;
-  std::vector<std::string> lostLocks;  // as stateAfterCrash() returns them
 };
 
 void requireConnected(int device);  // throws if it was unmounted
-void logLostLocks(const std::vector<std::string>& files, const std::string& mountpoint);
 
 }  // namespace dfs

@@ -16,8 +16,6 @@ kj::Promise<Errno> LockCalls::lock(FileHandle handle, FileLock lock, bool wait,
                                    kj::Promise<void> interrupted) {
   auto* open = files_.findHandle(handle);
   if (open == nullptr) return Errno::INVAL;
-  // Unlocking still works: SQLite would never close a descriptor that it cannot unlock.
-  if (files_.hasFailed(handle) && lock.kind != LockKind::NONE) return Errno::IO;
   lock.ino = open->file->ino();
   bool isUndisturbed = lock.space == LockSpace::POSIX && locks_.isUndisturbed(lock.ino);
   kj::Promise<Errno> set = locks_.set(handle, lock, wait, kj::mv(interrupted));

@@ -76,15 +76,14 @@ kj::Promise<Errno> OpenFiles::release(FileHandle handle) {
   if (open == nullptr) return Errno::INVAL;
   auto file = kj::addRef(*open->file);
   bool couldWrite = (open->flags & O_ACCMODE) != O_RDONLY;
-  bool isWhole = !files_.hasFailed(handle) && !locks_.holders().lost(handle) &&
-                 file->errors().of(handle) == Errno::OK;
+  bool isWhole = !locks_.holders().lost(handle) && file->errors().of(handle) == Errno::OK;
   files_.close(handle);
   if (couldWrite && !files_.closing()) reporter_.closed(*file, isWhole);
   return locks_.release(handle).then([]() { return Errno::OK; });
 }
 
 Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
-  bool lost = locks_.holders().lost(handle) || files_.hasFailed(handle);
+  bool lost = locks_.holders().lost(handle);
   kj::Promise<void> unlocked = kj::READY_NOW;
   KJ_IF_MAYBE(open, files_.findHandle(handle)) {
     // Before anything is waited for: the caller may be dying, and then nobody stays to do it later.
@@ -95,8 +94,7 @@ Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
   }
   co_await kj::mv(unlocked);
   KJ_IF_MAYBE(h, files_.findHandle(handle)) {
-    bool isFailedWriter = files_.hasFailed(handle) && (h->flags & O_ACCMODE) != O_RDONLY;
-    auto err = h->file->errors().report(isFailedWriter ? 0 : handle);
+    auto err = h->file->errors().report(handle);
     if (lost && err == Errno::OK) err = Errno::IO;
     co_return err;
   }
@@ -106,7 +104,6 @@ Task<Errno> OpenFiles::flush(FileHandle handle, uint64_t lockOwner) {
 Outcome<ResolvedHandle> OpenFiles::resolve(FileHandle handle) {
   auto* open = files_.findHandle(handle);
   if (open == nullptr) return Errno::INVAL;
-  if (files_.hasFailed(handle)) return Errno::IO;
   return ResolvedHandle{.number = handle,
                         .file = *open->file,
                         .flags = open->flags,

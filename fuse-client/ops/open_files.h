@@ -39,7 +39,7 @@ class OpenFiles {
   kj::Promise<Errno> release(FileHandle handle);
   Task<Errno> flush(FileHandle handle, uint64_t lockOwner);
 
-  Outcome<ResolvedHandle> resolve(FileHandle handle);  // INVAL: it is not open; IO: U7
+  Outcome<ResolvedHandle> resolve(FileHandle handle);  // INVAL: it is not open
   bool mapperLostLocks(FileHandle handle);             // one of FileTable::mappersWith() (S3)
   template <typename T> kj::Promise<T> underLocks(FileHandle handle, kj::Promise<T> call) {
     // If a lock of that handle is broken, it passes on only after this call (G16).

@@ -14,7 +14,6 @@ ReadCalls::ReadCalls(Session& session, FileTable& files, Reader& reader, Seeker&
       openFiles_(openFiles) {}
 
 kj::Promise<Outcome<Attr>> ReadCalls::getattrToRead(InodeId ino, FileHandle handle, int32_t tid) {
-  if (files_.hasFailed(handle)) return Outcome<Attr>(Errno::IO);
   kj::Promise<Outcome<Attr>> asked = attributes_.get(ino, AttrPurpose::READ, tid);
   return asked.then([this, handle](Outcome<Attr>&& attr) {
     auto open = openFiles_.resolve(handle);

@@ -41,7 +41,6 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
                                                  kj::Array<kj::byte> data, WriteHow how,
                                                  kj::Maybe<Caller> unprivileged) {
   using Result = Outcome<uint32_t>;
-  if (how.fromWriteback) files_.checkWriteback(handle);
   auto open = openFiles_.resolve(handle);
   if (!open.ok()) return Result(open.err());
   auto bytes = data.size();
@@ -186,7 +185,6 @@ kj::Promise<Errno> WriteCalls::fsync(InodeId ino, bool dataOnly, FileHandle hand
     }
     // A concurrent fsync may have taken the error.
     if (known.get() != nullptr && known->losses() != losses) return Errno::IO;
-    if (files_.hasFailed(handle)) return Errno::IO;
     auto open = openFiles_.resolve(handle);
     return err == Errno::OK && open.ok() && open->lostLocks ? Errno::IO : err;
   });

@@ -1,6 +1,7 @@
 #include "fuse-client/vfs/crash_state.h"
 
 #include "common/base/limits.h"
+#include "common/posix/file_lock.h"
 #include "common/posix/touched.h"
 #include "fuse-client/vfs/wire_forms.h"
 
@@ -10,6 +11,48 @@
 
 namespace dfs {
 namespace {
+
+// One owner's locks, put together from its records.
+struct RecordedLocks {
+  using Record = schema::ClientState::LockOwner;
+
+  void apply(Record::Reader record) {
+    last = record;
+    auto span = fromWire(record.getChanged())->span;
+    held.set(span, LockKind::NONE);
+    lost.set(span, LockKind::NONE);
+    add(record.getHeld(), held);
+    add(record.getLost(), lost);
+  }
+
+  void fill(Record::Builder to) const {
+    auto allLost = lost;
+    if (last.getIsGivenUp()) {
+      add(last.getLowered(), allLost);
+    } else {
+      to.setLowered(last.getLowered());
+    }
+    auto saveRange = [lock = *fromWire(last.getChanged())](auto wire, auto& range) {
+      toWire(
+          FileLock{lock.ino, lock.owner, lock.space, range.kind, range.span, range.pid, lock.uid},
+          wire);
+    };
+    auto heldRanges = held.all(), lostRanges = allLost.all();
+    fillList(to.initHeld(heldRanges.size()), heldRanges, saveRange);
+    fillList(to.initLost(lostRanges.size()), lostRanges, saveRange);
+    to.setHandles(last.getHandles());
+  }
+
+  static void add(capnp::List<schema::FileLock>::Reader locks, LockRanges& to) {
+    for (auto wire : locks) {
+      auto lock = *fromWire(wire);
+      to.set(lock.span, lock.kind, lock.pid);
+    }
+  }
+
+  LockRanges held, lost;
+  Record::Reader last;
+};
 
 class CrashState {
  public:
@@ -28,7 +71,7 @@ class CrashState {
     }
   }
 
-  std::vector<std::string> fill() {
+  void fill() {
     fillLocks();
     fillMetadata();
     fillJournals();
@@ -40,7 +83,6 @@ class CrashState {
     records_.copy(RecordKind::SNAP_ALIAS,
                   to_.initSnapAliases(records_.count(RecordKind::SNAP_ALIAS)));
     to_.setStoredSnaps(to_.getSnapAliases());
-    return kj::mv(pathsOfLostLocks_);
   }
 
  private:
@@ -58,27 +100,24 @@ class CrashState {
   }
 
   void fillLocks() {
-    std::vector<State::LockOwner::Reader> owners;
+    std::map<std::tuple<InodeId, LockSpace, uint64_t>, RecordedLocks> owners;
     for (auto key : records_.keys(RecordKind::LOCK_OWNER)) {
-      auto owner = records_.get<State::LockOwner>(RecordKind::LOCK_OWNER, key);
-      lockedFiles_.insert(fileOf(owner));
-      bool isOpen = false;  // else it was being released
-      for (auto handle : owner.getHandles()) isOpen = isOpen || handles_.contains(handle);
-      if (isOpen) owners.push_back(owner);
+      auto record = records_.get<State::LockOwner>(RecordKind::LOCK_OWNER, key);
+      auto changed = *fromWire(record.getChanged());
+      owners[{changed.ino, changed.space, changed.owner}].apply(record);
+      lockedFiles_.insert(changed.ino.value);
     }
-    fillList(to_.initLockOwners(owners.size()), owners, [this](auto to, auto owner) {
-      to.setHandles(owner.getHandles());
-      to.setLost(owner.getLost());
-      to.setHeld(owner.getHeld());
-      holdsLocks_ = holdsLocks_ || to.getHeld().size() != 0;
-      if (to.getLost().size() == 0) return;
-      for (auto handle : owner.getHandles()) lostLocks_.insert(handle);
-      pathsOfLostLocks_.push_back(pathOf(fileOf(owner)));
+    // An owner without an open handle was being released.
+    std::erase_if(owners, [this](auto& entry) {
+      for (auto handle : entry.second.last.getHandles()) {
+        if (handles_.contains(handle)) return false;
+      }
+      return true;
     });
-  }
-
-  static uint64_t fileOf(State::LockOwner::Reader owner) {
-    return (owner.hasLost() ? owner.getLost() : owner.getHeld())[0].getIno();
+    fillList(to_.initLockOwners(owners.size()), owners, [this](auto to, auto& entry) {
+      entry.second.fill(to);
+      holdsLocks_ = holdsLocks_ || !entry.second.held.empty();
+    });
   }
 
   void fillMetadata() {
@@ -124,7 +163,6 @@ class CrashState {
     for (uint32_t i = 0; auto& one : handles_) list.setWithCaveats(i++, one.second);
     for (auto handle : list) {
       handle.setOutlivedSession(true);
-      if (lostLocks_.contains(handle.getNumber())) handle.setFailed(true);
       if (failsHandles_.contains(handle.getIno()) || appending_.contains(handle.getNumber()))
         handlesWithError_[handle.getIno()].push_back(handle.getNumber());
       if ((handle.getFlags() & O_ACCMODE) != O_RDONLY) openForWrite_.insert(handle.getIno());
@@ -186,35 +224,20 @@ class CrashState {
     return {file.getDirectory(), textOf(file.getName())};
   }
 
-  std::string pathOf(uint64_t ino) const {
-    constexpr size_t kLoggedBytesMax = 4096;  // names that others have changed may form a cycle
-    std::string path;
-    while (ino != to_.asReader().getRoot()) {
-      auto [directory, name] = entryOf(ino);
-      if (name.empty() || path.size() > kLoggedBytesMax)
-        return "/(inode " + std::to_string(ino) + ")" + path;
-      path.insert(0, "/" + name);
-      ino = directory;
-    }
-    return path;
-  }
-
   const RecoveryRecords& records_;
   State::Builder to_;
   std::set<uint64_t> failsSync_, failsHandles_, openForWrite_, lockedFiles_;  // inodes
-  std::set<uint64_t> appending_, lostLocks_;                                  // handles
+  std::set<uint64_t> appending_;                                              // handles
   std::map<uint64_t, std::vector<uint64_t>> handlesWithError_;                // by inode
   std::map<uint64_t, State::Handle::Reader> handles_;  // that the kernel has, by number
   bool holdsLocks_ = false;
-  std::vector<std::string> pathsOfLostLocks_;
 };
 
 }  // namespace
 
-std::vector<std::string> stateAfterCrash(const RecoveryRecords& records,
-                                         const Unanswered& unanswered,
-                                         schema::ClientState::Builder to) {
-  return CrashState(records, unanswered, to).fill();
+void stateAfterCrash(const RecoveryRecords& records, const Unanswered& unanswered,
+                     schema::ClientState::Builder to) {
+  CrashState(records, unanswered, to).fill();
 }
 
 }  // namespace dfs

@@ -1,6 +1,6 @@
 #pragma once
-// Derives a client's state from the records of its crashed process: what is to be replayed, what
-// is lost and which handles fail for that (U7), and what may still be assumed of the kernel.
+// Derives a client's state from the records of its crashed process: what is to be replayed, which
+// errors are still to be reported (U7), and what may still be assumed of the kernel.
 //
 // Thread: any; no I/O.
 
@@ -15,10 +15,7 @@ struct Unanswered {
   std::set<uint64_t> appending = {};  // handles
 };
 
-std::vector<std::string> stateAfterCrash(const RecoveryRecords& records,
-                                         const Unanswered& unanswered,
-                                         schema::ClientState::Builder to);
-// It returns the files whose locks are lost, as paths below the root of the mount.
-// REQUIRES: `to` has the root.
+void stateAfterCrash(const RecoveryRecords& records, const Unanswered& unanswered,
+                     schema::ClientState::Builder to);
 
 }  // namespace dfs

@@ -34,7 +34,7 @@ enum class RecordKind : uint32_t {
   HANDLE,            // Handle; its number
   DIRECTORY_HANDLE,  // its number
   NEXT_HANDLE,       // ClientState, with a number above all handles
-  LOCK_OWNER,        // LockOwner; any
+  LOCK_OWNER,        // LockOwner; a number that rises with each
   UNLOCKED_FILE,     // the inode
   HISTORY_NODE,      // HistoryNode; its number
   SNAP_ALIAS,        // StoredSnap; the parent

@@ -156,9 +156,9 @@ class Recover(LiveMount):
         self.assertGreater(most, for_requests)
         until(lambda: journal_bytes() == for_requests)
 
-    def lock_more_than_a_successor_reclaims(self, file):
-        for byte in range(65):
-            fcntl.lockf(file, fcntl.LOCK_EX, 1, 2 * byte)
+    def lose_a_lock(self, file):
+        fcntl.lockf(file, fcntl.LOCK_EX)
+        dfs('locks', '--break', self.other / pathlib.Path(file.name).name, '--yes')
 
     def test_locks_stay_with_their_holders(self):
         unlocked, *files = (self.synced(name) for name in ('unlocked', 'lockf', 'flock'))
@@ -191,20 +191,43 @@ class Recover(LiveMount):
         database.execute('INSERT INTO t VALUES (2)')
         self.assertEqual(database.execute('SELECT n FROM t').fetchall(), [(1,), (2,)])
 
-    def test_lost_locks_fail_their_descriptors_and_pass_on(self):
+    def test_thousands_of_locked_ranges_and_their_mapping_survive(self):
         file = self.synced('records')
-        self.lock_more_than_a_successor_reclaims(file)
+        for byte in range(0, 6000, 2):
+            fcntl.lockf(file, fcntl.LOCK_EX, 1, byte)
+        with mmap.mmap(file.fileno(), 6) as mapping:
+            mapping[:4] = b'kept'
+            self.crash()
+            theirs = self.open(self.other / 'records', 'r+b')
+            for byte in 0, 3000, 5998:
+                self.fails(lambda: fcntl.lockf(theirs, fcntl.LOCK_SH | fcntl.LOCK_NB, 1, byte), code=errno.EAGAIN)
+                fcntl.lockf(theirs, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, byte + 1)
+            mapping.flush()
+        self.assertEqual(theirs.read(), b'kepted')
+
+    def test_a_wait_for_a_wider_read_lock_is_repeated(self):
+        file, theirs = self.synced('records'), self.open(self.other / 'records', 'r+b')
+        fcntl.lockf(file, fcntl.LOCK_EX, 1, 0)
+        fcntl.lockf(theirs, fcntl.LOCK_EX, 1, 1)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            widening = pool.submit(fcntl.lockf, file, fcntl.LOCK_SH, 2, 0)
+            until(lambda: lock_waits() == 1)
+            self.crash()
+            theirs.close()
+        widening.result()
+        self.assertEqual(os.pread(file.fileno(), 9, 0), b'synced')
+
+    def test_a_lock_that_was_lost_before_stays_lost(self):
+        file = self.synced('records')
+        self.lose_a_lock(file)
         database = sqlite3.connect(MOUNT / 'db', isolation_level=None)
         database.executescript('CREATE TABLE t(n); BEGIN IMMEDIATE; INSERT INTO t VALUES (1)')
         self.crash()
-        self.assertRegex(LOG.read_text(), f'locks were lost.*{MOUNT}/records')
         with open(self.other / 'records', 'r+b') as theirs:
             fcntl.lockf(theirs, fcntl.LOCK_EX)
-        self.fails(fcntl.lockf, file, fcntl.LOCK_EX)
-        fcntl.lockf(file, fcntl.LOCK_UN)
         self.fails(file.write, b'x')
-        self.fails(file.close)
-        fcntl.lockf(self.open(MOUNT / 'records'), fcntl.LOCK_EX)
+        fcntl.lockf(file, fcntl.LOCK_EX)
+        file.write(b'x')
         database.execute('COMMIT')
         database.close()
         with contextlib.closing(sqlite3.connect(self.other / 'db', isolation_level=None)) as database:
@@ -264,9 +287,10 @@ class Recover(LiveMount):
 
     def test_dirty_pages_under_a_lost_lock_are_lost_writes(self):
         self.synced('good').close()
-        file = self.synced('mapped')
-        self.lock_more_than_a_successor_reclaims(file)
+        file, other = self.synced('mapped'), self.open(MOUNT / 'mapped', 'rb')
         with mmap.mmap(file.fileno(), 6) as mapping:
+            self.lose_a_lock(file)
+            other.read()
             mapping[:4] = b'lost'
             self.crash()
         self.fails(file.close)
@@ -275,7 +299,7 @@ class Recover(LiveMount):
 
     def test_a_mapping_that_lost_its_lock_cannot_store_through_a_newer_one(self):
         old = self.synced('mapped')
-        self.lock_more_than_a_successor_reclaims(old)
+        self.lose_a_lock(old)
         with contextlib.suppress(OSError), old, mmap.mmap(old.fileno(), 6) as old_mapping:
             self.crash()
             (self.other / 'mapped').write_text('theirs')
@@ -290,7 +314,7 @@ class Recover(LiveMount):
         (self.other / 'empty').touch()
         (self.other / 'file').write_text('late')
         file, locked = (self.open(MOUNT / 'file', mode) for mode in ('rb', 'r+b'))
-        self.lock_more_than_a_successor_reclaims(locked)  # so that a successor invalidates the page that is being read
+        self.lose_a_lock(locked)  # so that a successor invalidates the page that is being read
         with concurrent.futures.ThreadPoolExecutor() as pool, stopped_stores():
             reading = pool.submit(file.read)
             until(lambda: waiting('read'))

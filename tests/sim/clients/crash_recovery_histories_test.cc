@@ -3,6 +3,7 @@
 #include "fuse-client/vfs/snapshots.h"
 #include "tests/sim/crash_records.h"
 #include "tests/sim/history.h"
+#include "tests/sim/seeds.h"
 
 namespace dfs {
 namespace {
@@ -263,6 +264,54 @@ TEST(CrashRecoveryHistories, U8AnUnlockInProgressCostsNoOtherLock) {
   EXPECT_EQ(c.lock(1, theirs, LockKind::WRITE, {10, 10}), Errno::AGAIN);
 }
 
+TEST(CrashRecoveryHistories, U8AnyNumberOfLockedRangesIsKept) {
+  constexpr uint64_t kBytes = 400;
+  for (uint64_t seed = 1; seed <= fromEnvironment("DFS_SIM_SEEDS", 4) && !HasFailure(); ++seed) {
+    RecoveringHistory c(seed);
+    SimRandom random(seed);
+    auto mine = c.make(0, "f").opened.handle, theirs = c.open(1, "f");
+    std::vector model(kBytes, LockKind::NONE);
+    for (int round = 0; round < 4; ++round) {
+      for (auto left = random.between(1, 600); left > 0; --left) {
+        auto start = random.below(kBytes);
+        auto end = kj::min(kBytes - 1, start + random.below(random.below(150) == 0 ? kBytes : 2));
+        auto kind = static_cast<LockKind>(random.below(3));
+        ASSERT_EQ(c.lock(0, mine, kind, {start, end}), Errno::OK);
+        std::ranges::fill(std::span(model).subspan(start, end - start + 1), kind);
+      }
+      for (auto left = random.between(1, 2); left > 0; --left) c.crash();
+      ASSERT_EQ(c.write(0, mine, "still mine"), Errno::OK) << "seed " << seed;
+      for (uint64_t at = 0; at < kBytes; ++at) {
+        FileLock wish{InodeId(), 1, LockSpace::POSIX, LockKind::WRITE, {at, at}};
+        ASSERT_EQ(c.get(c.vfs(1).testLock(theirs, wish))->kind, model[at]) << seed << " " << at;
+      }
+    }
+  }
+}
+
+TEST(CrashRecoveryHistories, U7AWaitToTurnAWriteLockIntoAWiderReadLockGoesOn) {
+  for (bool isRefused : {false, true}) {
+    RecoveringHistory c;
+    auto mine = c.make(0, "f").opened.handle, theirs = c.open(1, "f");
+    ASSERT_EQ(c.lock(0, mine, LockKind::WRITE, {0, 9}), Errno::OK);
+    ASSERT_EQ(c.lock(1, theirs, LockKind::WRITE, {10, 19}), Errno::OK);
+    FileLock wider{InodeId(), 1, LockSpace::POSIX, LockKind::READ, {0, 19}};
+    for (int crashes = 0; crashes < 2; ++crashes) {
+      auto waiting = c.client(0).call(c.vfs(0).lock(mine, wider, true, kj::NEVER_DONE));
+      c.pass(2'000);
+      c.crash();
+    }
+    auto repeated = c.client(0).call(c.vfs(0).lock(mine, wider, !isRefused, kj::NEVER_DONE));
+    c.pass(2'000);
+    EXPECT_EQ(c.lock(1, theirs, LockKind::WRITE, {9, 9}), Errno::AGAIN);
+    // After a refusal the program takes its write lock for granted, but others may have read.
+    EXPECT_EQ(c.write(0, mine, "text"), isRefused ? Errno::IO : Errno::OK);
+    ASSERT_EQ(c.lock(1, theirs, LockKind::NONE), Errno::OK);
+    c.pass(100);
+    EXPECT_EQ(c.lock(1, theirs, LockKind::WRITE, {19, 19}), isRefused ? Errno::OK : Errno::AGAIN);
+  }
+}
+
 TEST(CrashRecoveryHistories, U7ALateSuccessorFailsTheDescriptorsOfItsLocks) {
   RecoveringHistory c;
   auto mine = c.make(0, "f").opened.handle, theirs = c.open(1, "f");
@@ -273,6 +322,8 @@ TEST(CrashRecoveryHistories, U7ALateSuccessorFailsTheDescriptorsOfItsLocks) {
   c.crash();
   EXPECT_EQ(c.write(0, mine, "late"), Errno::IO);
   EXPECT_EQ(c.read(1, theirs), "");
+  ASSERT_EQ(c.lock(0, mine, LockKind::WRITE), Errno::OK);
+  EXPECT_EQ(c.write(0, mine, "locked again"), Errno::OK);
 }
 
 TEST(CrashRecoveryHistories, U8ARemovedFileSurvivesASlowRoundOfQuestions) {
