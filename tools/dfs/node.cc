@@ -62,10 +62,7 @@ int resumeChains(const Where& where) {
   ClusterClient cluster(where);
   auto request = cluster.admin().orderRequest();
   request.setOrder(Order::SERVE_ALONE);
-  auto answer = cluster.ask(request.send());
-  if (answer.getErr() == Errno::NO_ENT)  // it looks for a store with the number 0
-    failCommand(kExitFailed, "this name server is too old for that, and waits for no second store");
-  return reportOrder(answer, false);
+  return reportOrder(cluster.ask(request.send()), false);
 }
 
 int acceptProtection(const Where& where, bool yes) {
@@ -74,10 +71,7 @@ int acceptProtection(const Where& where, bool yes) {
     auto request = cluster.admin().orderRequest();
     request.setOrder(Order::ACCEPT_PROTECTION);
     request.setPlanOnly(planOnly);
-    auto answer = cluster.ask(request.send());
-    if (answer.getErr() == Errno::NO_ENT)  // It has looked for a store with the number 0.
-      failCommand(kExitFailed, "this name server is too old for that, and records no protection");
-    return answer;
+    return cluster.ask(request.send());
   };
   if (!yes) {
     reportOrder(order(true), true, false);
