@@ -2,20 +2,6 @@
 dfs_library(dfs_world sim/world dfs_common)
 dfs_library(dfs_sim sim dfs_world dfs_nameserver dfs_storaged dfs_mirror dfs_restore)
 
-# The simulator's tests are not optimised, since their time goes into the libraries. Of a template that both instantiate, the linker
-# keeps the first copy. So the libraries must precede the tests on the command line, which only options do.
-set(libraries_first LINKER:--whole-archive $<TARGET_FILE:dfs_sim> LINKER:--no-whole-archive)
-get_target_property(pending dfs_sim LINK_LIBRARIES)
-while(pending)
-  list(POP_FRONT pending library)
-  if(library MATCHES "^dfs_" AND NOT library STREQUAL dfs_prelude)
-    list(APPEND libraries_first $<TARGET_FILE:${library}>)
-    get_target_property(dependencies ${library} LINK_LIBRARIES)
-    list(APPEND pending ${dependencies})
-    list(REMOVE_DUPLICATES pending)
-  endif()
-endwhile()
-
 # Each subfolder holds the tests of one subject, and is the program dfs_sim_SUBJECT_test. dfs_sim_test links all of them.
 add_executable(dfs_sim_test)
 file(GLOB subjects CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/sim sim/*/*_test.cc)
@@ -28,7 +14,7 @@ foreach(subject ${subjects})
   add_library(dfs_sim_${subject} OBJECT ${sources})
   target_link_libraries(dfs_sim_${subject} PUBLIC dfs_sim GTest::gtest GTest::gtest_main)
   dfs_unoptimised(dfs_sim_${subject})
-  target_link_options(dfs_sim_${subject} INTERFACE ${libraries_first})
+  dfs_link_hot_code_first(dfs_sim_${subject} INTERFACE)
   add_executable(dfs_sim_${subject}_test EXCLUDE_FROM_ALL)
   target_link_libraries(dfs_sim_${subject}_test PRIVATE dfs_sim_${subject})
   target_link_libraries(dfs_sim_test PRIVATE dfs_sim_${subject})
@@ -45,13 +31,16 @@ add_executable(store_bench EXCLUDE_FROM_ALL bench/store_bench.cc)
 target_link_libraries(store_bench PRIVATE dfs_cold)
 add_executable(loader EXCLUDE_FROM_ALL bench/loader.cc)
 target_link_libraries(loader PRIVATE dfs_transfer)
+foreach(benchmark wire_bench placement_bench store_bench loader)
+  dfs_link_hot_code_first(${benchmark} PRIVATE)
+endforeach()
 
 # Tests of POSIX: on whatever file system DFS_POSIX_DIR names, so not among what ctest runs, nor built unless they are asked for.
 file(GLOB posix_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/posix/*_test.cc)
 add_executable(dfs_posix_tests EXCLUDE_FROM_ALL posix/place.cc ${posix_tests})
 target_include_directories(dfs_posix_tests PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_options(dfs_posix_tests PRIVATE -O0) # their time goes into the file system
-target_precompile_headers(dfs_posix_tests PRIVATE ${DFS_PRELUDE} posix/place.h)
+target_precompile_headers(dfs_posix_tests PRIVATE <prelude.h> <tests/posix/place.h>)
 set_target_properties(dfs_posix_tests PROPERTIES UNITY_BUILD OFF) # their helpers have the same names
 target_link_libraries(dfs_posix_tests PRIVATE GTest::gtest GTest::gtest_main Threads::Threads)
 

@@ -1,6 +1,3 @@
-# Less inlining, which compiles faster: the tools spend their time in the client library. -Os would need its own precompiled headers.
-dfs_compiler_options(Clang "SHELL:-mllvm -inline-threshold=40" "SHELL:-mllvm -inlinehint-threshold=40")
-
 dfs_library(dfs_dev dev dfs_common)
 dfs_library(dfs_bench bench dfs_common)
 dfs_library(dfs_reports "admin;status" dfs_common)

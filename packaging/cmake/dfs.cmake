@@ -39,8 +39,11 @@ dfs_prefer_static(CAPNP_RPC libcapnp-rpc.a ${CAPNP_RPC_LIBDIR}/libcapnp.a ${CAPN
 include(${CMAKE_CURRENT_LIST_DIR}/prelude.cmake)
 find_program(DFS_CCACHE ccache)
 if(DFS_CCACHE)
-  set(CMAKE_C_COMPILER_LAUNCHER ${DFS_CCACHE})
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${DFS_CCACHE})
+  # With these settings ccache stores what uses precompiled headers, and clones in different directories share their results.
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_DEPEND=1 CCACHE_NOHASHDIR=1
+      CCACHE_SLOPPINESS=pch_defines,time_macros ${DFS_CCACHE})
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
+  set(CMAKE_UNITY_BUILD_RELOCATABLE ON)
 endif()
 find_program(DFS_LLD NAMES ld.lld)
 if(DFS_LLD)
@@ -58,6 +61,9 @@ dfs_compiler_options(Clang -Wshadow -Wno-missing-designated-field-initializers)
 dfs_compiler_options(GNU -Wshadow=local -Wno-missing-field-initializers)
 # False alarms: about coroutines in unity builds, the inside of kj::Maybe and kj::Array, and GoogleTest's macros under an `if`.
 dfs_compiler_options(GNU -Wno-subobject-linkage -Wno-maybe-uninitialized -Wno-array-bounds -Wno-dangling-else)
+# By default GCC collects its garbage from 128 MiB on, which the precompiled headers alone exceed.
+dfs_compiler_options(GNU --param=ggc-min-heapsize=800000 --param=ggc-min-expand=60)
+dfs_compiler_options(Clang "SHELL:-Xclang -fno-pch-timestamp") # ccache keeps its results when the edit of a header is undone.
 if(DFS_WARNINGS_AS_ERRORS)
   add_compile_options(-Werror)
 endif()
@@ -77,6 +83,8 @@ else()
   # A quarter of all processor time on small files went into the C library's malloc.
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   link_libraries(PkgConfig::JEMALLOC)
+  # The system's C++ library is usually older than the compiler's, and mount(8) or systemd would not find the latter.
+  add_link_options(-static-libstdc++)
 endif()
 
 # Most compile time goes into library headers and their templates. So these are precompiled, and the sources of a folder are compiled
@@ -87,7 +95,6 @@ if(DFS_FAST_BUILD)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 8) # an edit recompiles little, and a clean build takes longer
   add_compile_options(-O1)
   dfs_compiler_options(Clang "SHELL:-mllvm -fast-isel")
-  dfs_compiler_options(Clang "SHELL:-Xclang -fno-pch-timestamp") # so ccache still has the objects when the edit of a header is undone
 endif()
 
 # Such a unit takes up to 1.5 GiB to compile: no more at once than there are cores and memory for.
@@ -100,36 +107,13 @@ endif()
 set_property(GLOBAL PROPERTY JOB_POOLS compilers=${compilers})
 set(CMAKE_JOB_POOL_COMPILE compilers)
 
+include(${CMAKE_CURRENT_LIST_DIR}/optimisation.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/version.cmake)
 
 # dfs_compile_alone(SOURCE OPTION...): for a source that needs compiler options of its own.
 function(dfs_compile_alone source)
   set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "-include${DFS_PRELUDE};${ARGN}" SKIP_PRECOMPILE_HEADERS ON
                               SKIP_UNITY_BUILD_INCLUSION ON)
-endfunction()
-
-# dfs_unoptimised(TARGET): for tests, and in their builds for other code that takes longer to optimise than to run. The headers must be
-# precompiled again for -O0; rpc-schema/CMakeLists.txt does that.
-function(dfs_unoptimised name)
-  target_compile_options(${name} PRIVATE -O0)
-  # GCC refuses those headers without the macros that they were compiled with.
-  target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:$<TARGET_PROPERTY:GTest::gtest,INTERFACE_COMPILE_OPTIONS>>)
-  target_precompile_headers(${name} REUSE_FROM dfs_unoptimised_headers)
-endfunction()
-
-# dfs_reuse_headers(TARGET): gives it the precompiled headers. With sanitizers or DFS_FAST_BUILD, only the targets in which tests spend
-# their time are optimised. Otherwise all are but the unit tests, which would take longer to compile than to run.
-function(dfs_reuse_headers name)
-  if(DFS_SANITIZE OR DFS_FAST_BUILD)
-    string(REGEX MATCH "^dfs_(common|world|raft|(meta|block)(_test)?)$" optimized ${name})
-  elseif(NOT name MATCHES "_test$")
-    set(optimized TRUE)
-  endif()
-  if(DFS_TESTS AND NOT optimized)
-    dfs_unoptimised(${name})
-  else()
-    target_precompile_headers(${name} REUSE_FROM dfs_schema)
-  endif()
 endfunction()
 
 # dfs_library(NAME FOLDERS DEPENDENCY...): all sources of a list of folders but main.cc and tests; and, with tests, the program
@@ -144,7 +128,7 @@ function(dfs_library name folders)
   list(FILTER tests INCLUDE REGEX "_test\\.cc$")
   list(FILTER sources EXCLUDE REGEX "(/main|_test)\\.cc$")
   if(sources)
-    add_library(${name} STATIC ${sources})
+    add_library(${name} STATIC)
     set(scope PUBLIC)
   else()
     add_library(${name} INTERFACE)
@@ -153,12 +137,13 @@ function(dfs_library name folders)
   target_include_directories(${name} ${scope} ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} ${scope} ${ARGN})
   if(sources)
-    dfs_reuse_headers(${name})
+    dfs_add_sources(${name} ${sources})
     dfs_compile_alone("${c_sources}")
   endif()
   if(DFS_TESTS AND tests)
     dfs_test(${name}_test ${tests})
     target_link_libraries(${name}_test PRIVATE ${name})
+    dfs_link_hot_code_first(${name}_test PRIVATE)
   endif()
 endfunction()
 
@@ -168,7 +153,8 @@ function(dfs_program name main)
   add_executable(${name} ${main})
   target_link_libraries(${name} PRIVATE dfs_version ${ARGN})
   target_link_options(${name} PRIVATE LINKER:--as-needed) # the compiler adds libm, used or not
-  target_precompile_headers(${name} REUSE_FROM dfs_schema)
+  dfs_cold(${name})
+  dfs_link_hot_code_first(${name} PRIVATE)
   add_dependencies(dfs_programs ${name})
   install(TARGETS ${name})
 endfunction()
@@ -183,7 +169,7 @@ function(dfs_test name)
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
   # dfs_world: virtual time, simulated network and disks for every unit test.
   target_link_libraries(${name} PRIVATE dfs_world GTest::gtest GTest::gtest_main)
-  dfs_reuse_headers(${name})
+  dfs_optimise_test(${name})
   add_test(NAME ${name} COMMAND ${name})
   if(NOT TARGET dfs_tests)
     add_custom_target(dfs_tests)

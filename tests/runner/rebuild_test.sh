@@ -12,7 +12,10 @@ export CPLUS_INCLUDE_PATH=$work/include CCACHE_DIR=$work/cache
 {
   sed '/^include(packaging.cmake.dfs/q' "$source/CMakeLists.txt"
   echo 'add_library(dfs_schema STATIC schema.cc)
-        target_precompile_headers(dfs_schema PRIVATE ${DFS_PRELUDE} <library.h>)
+        target_precompile_headers(dfs_schema PRIVATE <prelude.h> <library.h>)
+        add_library(dfs_cold_headers STATIC schema.cc)
+        target_compile_options(dfs_cold_headers PRIVATE -Og)
+        target_precompile_headers(dfs_cold_headers PRIVATE <prelude.h> <library.h>)
         dfs_program(program main.cc)
         add_executable(plain main.cc)'
 } > CMakeLists.txt

@@ -28,6 +28,7 @@ target_compile_options(dfs_csi PUBLIC -Wno-cpp) # Debian's Abseil includes <ciso
 add_executable(dfs-csi main.cc)
 target_link_libraries(dfs-csi PRIVATE dfs_version dfs_csi)
 target_link_options(dfs-csi PRIVATE LINKER:--as-needed)
-target_precompile_headers(dfs-csi REUSE_FROM dfs_schema)
+dfs_cold(dfs-csi)
+dfs_link_hot_code_first(dfs-csi PRIVATE)
 set_target_properties(dfs-csi PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tools) # beside dfs, which it runs
 install(TARGETS dfs-csi COMPONENT csi EXCLUDE_FROM_ALL)
