@@ -45,12 +45,12 @@ interface Admin {
     waiting @9 :Bool;
     sinceMs @10 :UInt64;     # of the clock on the wall, since 1970; after a restart of the name server: its start
     uid @11 :UInt32 = 0xffffffff;  # the default: unknown
-    session @12 :UInt64;     # 0 from an older name server
+    session @12 :UInt64;
     owner @13 :UInt64;       # within that session
   }
   breakLocks @17 (holder :Lock, force :Bool, uid :UInt32) -> (err :T.Errno, evicted :Bool);
   # Takes a file's locks from one owner (G16), named by ino, session, owner, flock and pid. uid: who asks, for the audit log.
-  # CHANGED: it holds none. NOT_SUP: its mount is too old. TIMED_OUT: its mount has not released them yet. force: in the last two cases,
+  # CHANGED: it holds none. TIMED_OUT: its mount has not released them yet. force: in that case,
   # end the mount's session. evicted: the locks ended with the session.
   giveUpDisk @9 (store :Text) -> (err :T.Errno);
   # By name or uuid: the disk that it served last with is lost for good. Chains that wait for it go on with
@@ -62,7 +62,7 @@ interface Admin {
   enum Order { drain @0; cancelDrain @1; remove @2; maintain @3; endMaintenance @4; giveUpDisk @5; setReplicas @6; setClass @7; useClasses @8;
                serveAlone @9; acceptProtection @10; }
   # setReplicas concerns the whole cluster: it takes `replicas` and no node. So does useClasses (J2), which takes nothing.
-  # setClass corrects the `storageClass` of a store (J1). NOT_SUP, for these two: the name server or the metadata format is too old.
+  # setClass corrects the `storageClass` of a store (J1).
   # serveAlone takes no node either: each member that waits for a second one resumes its chain (C17).
   # Nor does acceptProtection: it agrees to the failures that data survives on the present stores (H15).
   discard @11 (blocks :List(UInt64), kept :Bool) -> ();
@@ -95,5 +95,5 @@ interface Admin {
   # Drops from history the files and versions that have no name and still have these rows (J9). At most kPastPerCommandMax.
   # purged: entries; call again until it is 0. kept: files that stay because their older versions are found through them.
   stripes @19 (afterChain :UInt32) -> (stripes :List(T.Stripe));
-  # All stripes of the next chains that have any, in order. Empty: the end. Older name servers do not know this call.
+  # All stripes of the next chains that have any, in order. Empty: the end.
 }

@@ -17,10 +17,7 @@ interface NameDoor {
   admin @2 () -> (admin :A.Admin);
   raft @3 () -> (raft :G.RaftPeer);
   group @4 () -> (group :G.Group);
-  # Older name servers do not know this call: they always lead.
-  relayed @5 (remote :Bool, keyless :Bool) -> (door :NameDoor);
-  # For a member that relays a connection; it is not relayed again. remote: the caller is on another machine than the relay.
-  # keyless: the caller has not authenticated, though the relay may have.
+  obsoleteRelayed @5 () -> ();
   security @6 () -> (security :S.Security);
 }
 
@@ -28,21 +25,23 @@ interface Registry {
   register @0 (node :T.Node, cluster :T.Uuid, space :Space, since :UInt64, control :NodeControl,
                diskSaw :List(UInt64), untouched :Bool,
                version :UInt32, heard :T.Moment, holds :List(UInt32), revoked :List(T.Uuid),
-               fragments :List(HeldFragments), comparesLate :Bool, damage :Damage)
+               fragments :List(HeldFragments), comparesLate :Bool, damage :Damage, release :UInt32)
       -> (err :T.Errno, id :UInt32, registration :Registration, cluster :T.Uuid, why :Text,
           version :UInt32, moment :T.Moment);
   # Each start of a daemon, and each new connection. A store that belongs to no cluster yet has a
   # zero cluster and takes the one in the answer. node.id is ignored. WRONG_CLUSTER, or NOT_LEADER.
   # The chains of a new incarnation move (C4).
   # diskSaw: incarnations that had started on this disk before: the last that knows that it registered
-  # (1: none), then those since. Empty: an older daemon. If the node's record names a later one than the
+  # (1: none), then those since. If the node's record names a later one than the
   # first, and none of the others, the disk is older than the one that served (C11): REFUSED as long as a
   # chain has its last whole copy on the newer one.
   # untouched: the store was stopped cleanly and has neither served nor been brought up since (C5).
   # version, heard: as in NameServer.attach, of what daemons and name servers say to each other.
-  # holds: the chains of which it has blocks (H6). Absent: an older daemon, which sends no Report either.
+  # holds: the chains of which it has blocks (H6).
   # revoked: every machine that it knows to be revoked (A12).
-  # fragments: every position of which it has any. Absent: an older daemon, which knows no cold blocks.
+  # fragments: every position of which it has any.
+  # release: the store's kRelease (common/cluster/versions.h). Release 0.12.0 sends none, and is recognized by comparesLate, which it also
+  # reads. So that is sent as true.
   # comparesLate: it knows what a latecomer has to do (C17).
   view @1 (known :UInt64, acceptsDelta :Bool, base :UInt64, node :UInt32) -> (err :T.Errno, view :T.View);
   # Answered when newer than `known`; at once for 0, and then perhaps as a delta from `base`. node: who asks, for View.stripes.
@@ -90,7 +89,7 @@ struct Space {
 }
 
 struct Damage {
-  # All bad replicas that a store knows of, listed in `bad` or not (H13). Older daemons do not send it.
+  # All bad replicas that a store knows of, listed in `bad` or not (H13).
   chains @0 :List(Chain);
   unverified @1 :Bool;   # it may have more, and is scrubbing to find them
   struct Chain { chain @0 :UInt32; repairable @1 :UInt64; lost @2 :UInt64; }
@@ -111,7 +110,7 @@ interface Registration {
   # compared: chains of which it is the latecomer of that epoch, and has set aside all that differs (C17).
   # STALE: register anew.
   enum Activity {
-    busy @0;      # or an older daemon
+    busy @0;
     idle @1;      # no update is under way
     blocked @2;   # an update waits until an absent member no longer counts as up to date (C13)
   }
@@ -127,12 +126,12 @@ interface Registration {
     mended @8 :UInt64;            # bad copies replaced since the daemon started
     mendedAt @9 :Int64;           # the last of them
     diskProbesUs @10 :List(UInt32);  # how long the last few small writes with a sync took
-    traffic @11 :Traffic;         # absent: an older daemon
+    traffic @11 :Traffic;
     dropsLarge @12 :List(UInt32); # those of `unreached` that answer small probes
     slow @13 :List(UInt32);       # other nodes, to which its link is very slow
     diskStalls @14 :Bool;         # a recent disk probe has taken several seconds, or still does
     congested @15 :Bool;          # its network interface has carried much data while probes failed
-    format @16 :UInt32;           # of its disk; 0: an older daemon
+    format @16 :UInt32;           # of its disk
     blocksToConvert @17 :UInt64;  # to that format
     metadataRepairs @18 :UInt64;  # damaged index pages, logs and other files of its own that it has met since it started
     lastMetadataRepair @19 :Text; # a sentence about the last of them
@@ -182,17 +181,17 @@ interface NodeControl {
     epoch @0 :UInt64;
     version @1 :UInt64;
     length @2 :UInt32;
-    tellsHoles @3 :Bool;     # older daemons do not
+    tellsHoles @3 :Bool;     # It is always true, for release 0.12.0.
     holes @4 :Data;          # below `length`, as in Row
     code @5 :T.ErasureCode;  # absent: the block is not cold
     isLost @6 :Bool;         # from the head: it is cold, and a part cannot be decoded. `intact` says which
   }
   trim @6 (chainEpoch :UInt64, block :UInt64, to :Extent) -> (err :T.Errno);
   # To the head: all members cut the block to that length, a positive multiple of 4 KiB (R7). STALE: it no longer has that epoch and
-  # version. CORRUPT: the last unit that would remain cannot be read. Older daemons know neither of these two calls.
+  # version. CORRUPT: the last unit that would remain cannot be read.
   sharers @7 (blocks :List(UInt64)) -> (err :T.Errno, sharers :List(Sharer));
   # For at most kInventoryBlocksMax blocks, others that have units in common with them (B7): for each unit at least the nearest lower and
-  # the nearest higher id. Older daemons do not know this call.
+  # the nearest higher id.
   struct Sharer { block @0 :UInt64; other @1 :UInt64; units @2 :Data; }  # units: a bitmap
 
   convert @8 (chainEpoch :UInt64, above :UInt64, upTo :UInt64, conversions :List(Conversion))

@@ -30,7 +30,7 @@ struct GroupState {
 }
 
 interface Group {
-  # Of one member; never relayed. `text` says what was done, or why not and what to do.
+  # Of one member. `text` says what was done, or why not and what to do.
   # All calls but watch(), recover() and introduce() answer NOT_LEADER unless this member leads. AGAIN: repeat it in a moment.
 
   watch @0 (known :UInt64) -> (state :GroupState);

@@ -1,5 +1,5 @@
 @0xe2ef5cde1ca0a81f;
-# How the leader compares the members' metadata (N13). Older members answer UNIMPLEMENTED.
+# How the leader compares the members' metadata (N13).
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("dfs::schema");

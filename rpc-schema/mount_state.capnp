@@ -244,7 +244,7 @@ struct ClientState {
     flags @2 :Int32;
     direct @3 :Bool;
     outlivedSession @4 :Bool;
-    unused @5 :Bool;
+    obsoleteFailed @5 :Bool;
     request @6 :UInt64;        # only in the RecoveryTable: the kernel's, which opened it
     uid @7 :UInt32 = 0xffffffff;  # who opened it; the default: unknown
   }

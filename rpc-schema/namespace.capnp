@@ -25,7 +25,7 @@ struct Keep {
   empty @3 :Bool;    # of a directory that was just made: that nothing is in it
 }
 
-enum Names { durable @0; asTheCluster @1; delayed @2; }  # older clients know of the first alone
+enum Names { durable @0; asTheCluster @1; delayed @2; }
 
 interface NameServer {
   attach @0 (session :UInt64, fresh :Bool, callback :Callback, host :Text, what :Text,
@@ -33,52 +33,47 @@ interface NameServer {
              ownsDirectories :Bool, followsLeader :Bool, isCommand :Bool, reservesQuota :Bool,
              chargesHoles :Bool, programVersion :Text, recoveries :UInt32, predictsRestrictions :Bool,
              obeysLimits :Bool, knowsPolicies :Bool, dropsNames :Bool, takesEarlyRecalls :Bool,
-             takesAccessTimes :Bool, cachedMax :UInt32)
+             takesAccessTimes :Bool, cachedMax :UInt32, release :UInt32)
       -> (err :T.Errno, attach :UInt64, session :Session, leaseMs :UInt32, claimsWanted :Bool,
           lastSequence :UInt64, cluster :T.Uuid, leader :Text, view :UInt64, now :T.Time,
           version :UInt32, why :Text, moment :T.Moment, takesGranted :Bool, delaysNames :Bool,
           takesOrdered :Bool, restrictions :T.Restrictions, shares :LoadShares, sendsEarlyRecalls :Bool, ordersLinks :Bool,
-          publishesMany :Bool, commitsAccess :Bool, hasWatchers :Bool);
+          publishesMany :Bool, commitsAccess :Bool, hasWatchers :Bool, release :UInt32);
   # fresh: the id was never used; it is put into the log before the answer. Otherwise the session is
   # continued; STALE: it has ended, attach anew with another id (S3). NOT_LEADER: `leader` is a hint.
   # `attach` numbers this connection of the session: calls through older ones are dropped (G1).
   # claimsWanted is always followed by claim(): what is not claimed is not held afterwards, except in
   # a fresh session, which holds nothing. lastSequence: the highest request sequence that has a
   # stored answer or was acknowledged; sequences go on above what the client has used. now: the
-  # cluster's clock, by which clients stamp writes; absent from an older name server.
+  # cluster's clock, by which clients stamp writes.
   # version: of the calls of a session, as the sender speaks them (common/cluster/versions.h); 0: 1. REFUSED: `why` says it in a sentence.
   # heard: the last moment that this client was told, here or elsewhere. AGAIN if it is not part of this name server's history.
   # remembers: it answers Callback.drop, and has forgotten all that it was told before: in this session for so many times. 0: it remembers
   # nothing. AGAIN: a later one was there before.
   # cluster: to which this client belongs, if it knows. WRONG_CLUSTER: not to this one, of which it has then heard nothing either.
-  # takesGranted: as a field of apply().
   # names: when what this session changes of them is on the disk; delaysNames: that is soon after the answer, so fsync asks sync() too.
-  # ownsDirectories: it takes `exclusive` on directories that it makes. takesOrdered: there is applyInOrder().
-  # followsLeader: it watches the group (group.capnp). Older clients try one address after the other, and get more time to come back.
+  # ownsDirectories: the client takes `exclusive` on directories that it makes. takesOrdered: it may call applyInOrder() (A22).
   # isCommand: it gives up when servers are away, so its session need not outlast a lost connection for long (S2).
-  # reservesQuota: it calls Session.reserve, and repeats a command whose outcome is AGAIN (Q4).
-  # chargesHoles: it also reserves for writes into holes within blocks (Q8).
-  # programVersion: of a mount, for `dfs upgrade status`; older ones send none.
+  # programVersion: of a mount, for `dfs upgrade status`.
   # recoveries: the crashes that this mount has survived; it may use what an earlier session did (U8).
-  # predictsRestrictions: its predictions follow `restrictions` (A22). Otherwise a restricted client gets no takesOrdered.
   # restrictions: of the caller's machine, empty if it has none; absent: the caller has no key.
-  # obeysLimits: it keeps within `shares`, which are as in Session.renew.
-  # knowsPolicies: it predicts no rename between different storage policies. Otherwise it gets no lease on a directory under one (J4).
-  # dropsNames: it knows the `entries` of Callback.drop. takesAccessTimes: it knows Callback.accessed.
   # cachedMax: how many inodes its cache holds; the name server may track more for a large one (M8).
-  # takesEarlyRecalls, sendsEarlyRecalls: with both, the reply that carries a grant acknowledges it (G5).
-  # ordersLinks: applyInOrder() takes links, at every later leader too, and a file's offered lease comes with its quota and policy.
-  # publishesMany: there is publishMany(), and applyInOrder() takes `publishes`. commitsAccess: Publish.accessed is applied.
+  # shares: as in Session.renew.
+  # ordersLinks: applyInOrder() takes this client's links, and a file's offered lease comes with its quota and policy.
+  # publishesMany: the client may call publishMany(), and applyInOrder() takes its `publishes`.
   # hasWatchers: Session.watched() may name something.
+  # release: the sender's kRelease (common/cluster/versions.h). Release 0.12.0 sends none, and is recognized by takesEarlyRecalls and
+  # takesAccessTimes, or by commitsAccess. It also reads followsLeader, reservesQuota, chargesHoles, predictsRestrictions, obeysLimits,
+  # knowsPolicies, dropsNames, takesGranted and sendsEarlyRecalls, so all of these are sent as true.
 
   died @1 (session :UInt64) -> (err :T.Errno);
   # The process that had this session is no more, as its host has seen: the session ends now, as one that was silent for too long, and
-  # others need not wait for that. Answered when it has ended. STALE: there is none. Older name servers do not know this call.
+  # others need not wait for that. Answered when it has ended. STALE: there is none.
 }
 
 interface Session {
   # `unconfirmed`, in a query: the name server need not confirm that it still leads, because the sender uses the reply only while it may
-  # answer from its cache (S11). It counts for nothing together with `own`. Older name servers ignore it.
+  # answer from its cache (S11). It counts for nothing together with `own`.
 
   claim @0 (leases :List(Claim), last :Bool, locks :List(FileLock)) -> (err :T.Errno);
   # After attach, in pieces of at most kClaimsPerCallMax; nothing else but renew is accepted before
@@ -94,7 +89,7 @@ interface Session {
   # index: of the moment, which has moved on. drop: the last that was sent; only who has handled it may go on answering from memory.
   # syncsEverything: all that this leader has applied and will apply is on disk by then, so sync() has nothing to do (Y9).
   # room: new names find some, also such as come later by applyInOrder().
-  # load: since the last one; absent from older clients, and if that was less than half a second ago.
+  # load: since the last one; absent if that was less than half a second ago.
   # shares: this client's part of each load limit; they replace the earlier ones. sharesUsed: in the time of `load`.
 
   lookup @2 (parent :UInt64, name :Data, saved :Bool, own :Bool, unconfirmed :Bool, listBelow :UInt32)
@@ -104,7 +99,7 @@ interface Session {
   # own: the sender holds the directory, and takes `exclusive` on what is in it where nobody else has to do with that. grant: the number
   # of one that came so; 0: none. A recall may come before this answer: it is answered by a release, and then the grant counts for nothing.
   # rows, view: as of rows(), if they may be kept and the file has no more than one block. target: of a symbolic link, if it is short.
-  # listing: of `parent`, as by listTrees() without `own`, if it has fewer entries than listBelow. Older name servers send none.
+  # listing: of `parent`, as by listTrees() without `own`, if it has fewer entries than listBelow.
   getattr @3 (ino :UInt64, below :UInt64, takesReport :Bool, unconfirmed :Bool)
       -> (err :T.Errno, attr :T.Attr, isBelow :Bool, keep :Keep);
   # STALE: freed, or this session said in `stillUsed` that it does not use it (G4). A file that
@@ -141,10 +136,10 @@ interface Session {
           keep :Keep, policy :T.StoragePolicy, blockBytes :UInt32, coldAboveBytes :UInt32 = 0xffffffff);
   # One answer holds all that a read without a lease needs (C9). Rows with first <= index <
   # first + count, at most kRowsPerAnswerMax. Recalls another session's `exclusive` first. keep.attr: size and rows.
-  # saved: nobody is recalled, and nothing may be kept. Only then the answer has the file's policy, blockBytes and coldAboveBytes (as in Admin.rows). Older name servers ignore it.
+  # saved: nobody is recalled, and nothing may be kept. Only then the answer has the file's policy, blockBytes and coldAboveBytes (as in Admin.rows).
 
   apply @7 ApplyParams -> ApplyResults;
-  struct ApplyParams { command @0 :C.Command; forgot @1 :List(UInt64); granted @2 :List(Claim); own @3 :Bool; wantsParent @4 :Bool; }
+  struct ApplyParams { command @0 :C.Command; forgot @1 :List(UInt64); obsoleteGranted @2 :List(Claim); own @3 :Bool; wantsParent @4 :Bool; }
   struct ApplyResults {
     err @0 :T.Errno;
     outcome @1 :C.Outcome;
@@ -166,18 +161,17 @@ interface Session {
   # directory. grant: `exclusive` on what this created: a file, or a directory if the client owns some. err is about the session (STALE);
   # outcome.err is about the command. forgot: what the sender took the command's names to stand for, and has forgotten; of anything else
   # that they stand for it is told by a drop. count: as in Keep, with this change. keep.name: of the directory's names, and `parent`.
-  # granted: grants that came before, acknowledged as by granted(). accessed: after a command of that name, what of it may be kept.
+  # accessed: after a command of that name, what of it may be kept.
   # index: of the moment, if this is not on the disk yet. own: as in lookup(), of the directory `parent`, by parentGrant.
   # renamed: after a rename within one directory, what has the new name. By keep.name it may be kept, and the old name is free.
-  # wantsParent: a setattr has a `parent` too, and a link the file's directory as `source`, likewise by sourceGrant (D6). Older name
-  # servers ignore it.
+  # wantsParent: a setattr has a `parent` too, and a link the file's directory as `source`, likewise by sourceGrant (D6).
 
   acquire @8 (ino :UInt64, relocates :Bool) -> (err :T.Errno, grant :Grant, attr :T.Attr, rows :List(T.Row),
                                rowsComplete :Bool, count :UInt64);
   # `exclusive` on a file. rows: the first ones. Acquiring what is held answers with the same grant.
   # relocates: only for a Publish of that name (J7), so a mirror's seal is no obstacle. BUSY: the holder does not answer, and keeps its session.
-  granted @9 (ino :UInt64, sequence :UInt64) -> (err :T.Errno);
-  # Acknowledges a grant: no recall is sent before (G5).
+  # The reply that carries a grant acknowledges it (G5).
+  obsoleteGranted @9 () -> ();
   release @10 (leases :List(Release)) -> (err :T.Errno);
   # Gives leases up: all published. `pinned`: the kernel still knows the inode (G4).
   struct Release { ino @0 :UInt64; sequence @1 :UInt64; pinned @2 :Bool; suspended @3 :Bool; }
@@ -193,7 +187,7 @@ interface Session {
           blockBytes :UInt32);
   # Block ids for new blocks of a file under its placement policy, spread over chains with room.
   # NO_SPACE: none has any. firstInode: of as many numbers for inodes, each with a number for the grant of it, from firstGrant on.
-  # blockBytes: of new files. onChains: the ids are wanted on these chains, for copies of their blocks (B7); older name servers ignore it.
+  # blockBytes: of new files. onChains: the ids are wanted on these chains, for copies of their blocks (B7).
   # policy: as a lease has named it; absent: the default. small: for the first blocks of files that may stay small (J3).
   # INVAL: no directory or open file has that policy. PERM: none in the subtree of a restricted machine has.
   statfs @14 (ino :UInt64, policy :T.StoragePolicy) -> (err :T.Errno, stat :Statfs);
@@ -236,7 +230,7 @@ interface Session {
     grant @1 :UInt64;    # with a create: `exclusive` on the new inode, by this number; 0: none
   }
 
-  # The past (P). Its times are nanoseconds since 1970 by the cluster's clock. Older name servers know none of these calls.
+  # The past (P). Its times are nanoseconds since 1970 by the cluster's clock.
 
   lookupAt @24 (directory :UInt64, name :Data, at :UInt64, firstRow :UInt64, rowCount :UInt32, xattrs :Bool, root :UInt64,
                 snapshot :UInt64, snapshotName :Data, opener :T.Credentials, unconfirmed :Bool)
@@ -268,16 +262,16 @@ interface Session {
       -> (err :T.Errno, path :Data, writer :Writer, lockPassed :Bool);
   # For a client that recovers the work of its ended `sessions` (S8). Recalls nothing; what the calling session did is ignored.
   # path: one of the inode's, empty if it has none. writer: who changed its contents last. lockPassed: another session has locked one of
-  # the files in `locked` since, or may have. Older name servers do not know this call.
+  # the files in `locked` since, or may have.
   enum Writer { unknown @0; caller @1; other @2; }
 
   delegateLocks @31 (ino :UInt64) -> (err :T.Errno);
   # From now on the sender decides on the file's POSIX locks itself (G13), until returnLocks() or its next claims. AGAIN: others use them,
-  # or have lately. Older name servers do not know this call.
+  # or have lately.
   returnLocks @32 (ino :UInt64, locks :List(FileLock)) -> (err :T.Errno);
   # Ends that. locks: all POSIX locks that it holds of the file, at most 2 * kDelegatedLocksMax. Ignored without the delegation.
 
-  # Quotas (Q) and snapshots (F). Older name servers know none of these calls. NOT_SUP: the metadata has an older format.
+  # Quotas (Q) and snapshots (F).
   # Lists come in bounded pieces: `next` is the following call's `after`, and 0 at the end.
 
   usage @33 (directory :UInt64, settle :Bool) -> (err :T.Errno, usage :DirectoryUsage);
@@ -302,7 +296,7 @@ interface Session {
   # A pin is renewed by repeating it. `created` then has only the snapshot's time.
   # rollsBack, with a new pin: the directory that is about to be rolled back to that snapshot, for the audit log.
 
-  # Differences, mirrors and backups (E). Older name servers know none of these calls.
+  # Differences, mirrors and backups (E).
 
   diff @39 (query :DiffQuery) -> (err :T.Errno, page :DiffPage);
   # NO_ENT: a snapshot is gone, or lacks the directory. ACCESS: the user could not list the directory in it.
@@ -320,7 +314,7 @@ interface Session {
     keepRule @2 :C.SetKeeping;  # absent: it has none of its own. The directory itself has the one that applies to it
   }
 
-  # After a crash or the end of a session. Older name servers know neither call.
+  # After a crash or the end of a session.
 
   takeOver @43 (sessions :List(UInt64), commands :List(Ordered), files :List(UInt64))
       -> (err :T.Errno, outcomes :List(T.Errno), index :UInt64, reserved :List(UInt64));
@@ -336,7 +330,7 @@ interface Session {
   # For the sender's cache (M13): whole listings with attributes, of at most entriesMax directories and those below them, depth
   # first. Recalls nothing. A listing without `keep.name` is empty: that directory was passed over, and nothing says why.
   # entriesMax: in all, at most kDirEntriesPerAnswerMax; each directory counts as one more. next: the directory that did not fit, if any;
-  # it has at least nextEntries. own: as in readdir(), also where the lease comes with this answer. Older name servers do not know this call.
+  # it has at least nextEntries. own: as in readdir(), also where the lease comes with this answer.
   struct Tree {
     ino @0 :UInt64;
     levels @1 :UInt32;   # of subdirectories
@@ -345,21 +339,21 @@ interface Session {
   historyUsage @46 (directory :UInt64, credentials :T.Credentials, cursor :Data)
       -> (err :T.Errno, owners :List(OwnerUsage), next :Data);
   # What the trash and old versions below the directory take, by owner; unless the user is an administrator, only the user's own.
-  # One bounded piece of the sum; an empty `next`: the last. Older name servers do not know this call.
+  # One bounded piece of the sum; an empty `next`: the last.
   struct OwnerUsage { uid @0 :UInt32; usage @1 :T.Usage; }
 
   setDefaultQuota @47 (credentials :T.Credentials, set :C.SetQuota) -> (err :T.Errno);
-  # For each subdirectory without a quota of its own (Q10). Older name servers do not know this call.
+  # For each subdirectory without a quota of its own (Q10).
 
-  # Load limits, as in fuse-client/vfs/load_limits.h. Older name servers know neither call.
+  # Load limits, as in fuse-client/vfs/load_limits.h.
 
   loadLimits @48 (credentials :T.Credentials)
-      -> (err :T.Errno, entries :List(LimitEntry), olderClients :List(OlderClient), now :T.Time);
+      -> (err :T.Errno, entries :List(LimitEntry), obsoleteClients :List(ObsoleteClient), now :T.Time);
   struct LimitEntry { limit @0 :C.LoadLimit; hasClients @1 :Bool; }
-  struct OlderClient { machine @0 :Text; what @1 :Text; }
+  struct ObsoleteClient {}
   setLoadLimit @49 (credentials :T.Credentials, limit :C.LoadLimit, forSec :UInt32) -> (err :T.Errno);
 
-  # Storage policies (J), as in fuse-client/vfs/policies.h. Older name servers know none of these calls.
+  # Storage policies (J), as in fuse-client/vfs/policies.h.
 
   nearestPolicy @50 (directory :UInt64) -> (err :T.Errno, policy :DirectoryPolicy);
   policies @51 (directory :UInt64, credentials :T.Credentials, after :UInt64)
@@ -367,10 +361,8 @@ interface Session {
   planPolicy @52 (set :C.SetPolicy)
       -> (err :T.Errno, policy :T.StoragePolicy, before :T.PolicyOutlook, after :T.PolicyOutlook,
           cold :T.ColdRule, coldBefore :T.ColdOutlook, coldAfter :T.ColdOutlook, nameServers :UInt8);
-  # cold: absent from older name servers, which ignore cold rules.
   setPolicy @53 (credentials :T.Credentials, set :C.SetPolicy) -> (err :T.Errno, knowsCold :Bool);
 
-  # Older name servers know none of the following calls.
 
   checkFile @54 (ino :UInt64, snapshot :UInt64, first :UInt64, suspectedOnly :Bool)
       -> (err :T.Errno, integrity :Integrity, next :UInt64);
@@ -380,8 +372,7 @@ interface Session {
   suspectsLoss @55 () -> (err :T.Errno, suspectsLoss :Bool);
   # False: with suspectedOnly, every file is whole.
 
-  metadataFormat @56 (credentials :T.Credentials) -> (err :T.Errno, format :UInt32);
-  # For administrators, whose commands may raise it; else PERM.
+  obsoleteMetadataFormat @56 () -> ();
 
   publishMany @57 (calls :List(ApplyParams)) -> (err :T.Errno, replies :List(ApplyResults));
   # At most kPublishesPerCallMax calls of apply() with a Publish, which do not depend on each other. Not for restricted clients.
@@ -623,9 +614,8 @@ interface Callback {
   # Answered at once; Session.returnLocks follows. It may overtake the answer to delegateLocks.
   breakLocks @7 (holder :FileLock) -> ();
   # If that owner holds a lock of the file that was taken by that pid, it loses all of them (G16). Answered at once; an unlock follows.
-  # Older clients do not know this call.
   report @6 (ino :UInt64, sequence :UInt64) -> (report :WriterReport);
-  # Of a file that is held under that grant (G15). Absent: recall it instead. Older clients do not know this call.
+  # Of a file that is held under that grant (G15). Absent: recall it instead.
   accessed @8 (count :UInt64, times :List(AccessTime)) -> ();
   # Another client's reads have been committed, and nothing else of these inodes has changed (M11). Nobody waits for it. count: as in Keep.
   watchedChanged @9 () -> ();

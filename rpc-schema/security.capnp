@@ -6,7 +6,7 @@ $Cxx.namespace("dfs::schema");
 using T = import "types.capnp";
 
 interface Security {
-  # Of one member; never relayed. All calls answer NOT_LEADER unless it leads. AGAIN: repeat the call in a moment.
+  # Of one member. All calls answer NOT_LEADER unless it leads. AGAIN: repeat the call in a moment.
   # `text` says what was done, or why not and what to do. INVAL: the cluster's mode does not allow it, or an argument is wrong.
 
   enroll @0 (secret :Data, publicKey :Data, name :Text)

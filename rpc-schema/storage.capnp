@@ -34,10 +34,10 @@ struct Update {
   windowFrom @5 :UInt64;     # the client has answers to all its block requests below this (C6)
   clearFrom @6 :UInt32;      # bytes at or past this mean nothing until written (R1); block size: no clearing
   validEnd @7 :UInt32;       # the row's end before this write: what the block lacks below it is lost, not zeros (B5). 0: new, or not told
-  sync @8 :Bool;             # each member syncs before it answers (Y2); older daemons do not
-  punch @9 :Bool;            # units that it leaves all zeros become holes; older daemons store the zeros
+  sync @8 :Bool;             # each member syncs before it answers (Y2)
+  punch @9 :Bool;            # units that it leaves all zeros become holes
 
-  # Older daemons would ignore the following, so they count only in StorageDaemon.update and BlockReplica.applyUpdates. There `data` may be
+  # The following count only in StorageDaemon.update and BlockReplica.applyUpdates. There `data` may be
   # empty if there is a hole or an allocation. The update is atomic, in this order: base, clearFrom, hole, data, allocate.
   spans @10 :List(Span);     # instead of `offset`: ascending, disjoint, not empty. `data` and `sums` are theirs, one after the other;
                              # at most kUnitsPerWriteMax sums
@@ -46,7 +46,7 @@ struct Update {
   hole @12 :Span;            # becomes zeros, and units left all zeros lose their space. It does not lengthen the block
   allocate @13 :Span;        # holes that it touches get space (R9). It lengthens the block to its end
 
-  background @14 :Bool;      # it could go elsewhere, so it gets NO_SPACE below the floor of H14; older daemons take it
+  background @14 :Bool;      # it could go elsewhere, so it gets NO_SPACE below the floor of H14
 }
 
 struct Write {
@@ -87,7 +87,7 @@ interface StorageDaemon {
   # At most kReadBytesMax. Shorter data than asked for: the rest of the block was never written; the
   # caller's row says whether zeros are right (R1). sums as in Update, of what is sent. CORRUPT: this
   # copy is bad, ask another; NO_BLOCK (C9). map: instead of data, `filled`: one bit for each
-  # unit of the block, lowest first: whether it holds more than zeros. Without it (an older daemon) all of them may.
+  # unit of the block, lowest first: whether it holds more than zeros.
   # What the block lacks below validEnd (0: its length) counts as filled. lost, with map: one bit for each unit that no replica can read (B5).
 
   write @1 Write -> Written;
@@ -101,21 +101,21 @@ interface StorageDaemon {
 
   readSmall @3 (at :At, blocks :List(Wanted)) -> (contents :List(Contents));
   # Many small blocks from their beginning, kReadBytesMax together, for who reads ahead. Whatever would have to wait, for an update or a
-  # sync, is AGAIN. contents: as many as blocks; none: all were refused. At.epoch is unused. Older daemons do not know it.
+  # sync, is AGAIN. contents: as many as blocks; none: all were refused. At.epoch is unused.
   struct Wanted { block @0 :UInt64; bytes @1 :UInt32; epoch @2 :UInt64; }
   struct Contents { err @0 :T.Errno; data @1 :Data; sums @2 :List(UInt64); }
 
   writeSmall @4 (writes :List(Write)) -> (written :List(Written));
   # Each as by write(), kWriteBytesMax together; answered when the last one is, so they should go along chains of the same members.
-  # AGAIN there: its outcome is not known, repeat it by write(). Older daemons do not know this call.
+  # AGAIN there: its outcome is not known, repeat it by write().
 
   update @5 (writes :List(Write)) -> (written :List(Written));
   # As writeSmall, with all fields of Update; AGAIN: repeat it by this call. NOT_SUP: nothing was done, because the base is missing, too
-  # short or unreadable, or the update meets lost data (B5); plain writes handle these cases. Older daemons do not know this call.
+  # short or unreadable, or the update meets lost data (B5); plain writes handle these cases.
 
   checksums @6 (at :At, ranges :List(Range)) -> (results :List(Checksums));
   # Of what read() would return, by the same rights, to validate a client's disk cache (M15). Up to kChecksumRangesMax ranges, of
-  # kBlockBytes together; each begins at a unit. AGAIN, `results` and At.epoch as in readSmall. Older daemons do not know this call.
+  # kBlockBytes together; each begins at a unit. AGAIN, `results` and At.epoch as in readSmall.
   struct Range { block @0 :UInt64; offset @1 :UInt32; bytes @2 :UInt32; epoch @3 :UInt64; }
   struct Checksums {
     err @0 :T.Errno;         # NO_BLOCK also if the block ends before the range
@@ -160,7 +160,7 @@ interface BlockReplica {
   # A whole block in pieces, in order; it replaces what is here with `last`. request: the update that
   # is part of these bytes, if any, so that its repeat is known.
   # hole: bytes of zeros left out between the previous piece and `offset`; only after an answer with acceptsHoles.
-  # A lost unit comes as zeros with kLostSum (B5); older daemons refuse that as CORRUPT.
+  # A lost unit comes as zeros with kLostSum (B5).
   # sharing, with the first piece: the answer's `shared` is a bitmap of the units that the receiver has taken from those blocks; they may be
   # left out like holes. allocated, with the last piece: a bitmap of the units that have space.
   # sharing, with later pieces: one entry whose `units` repeat that answer. STALE if another try has begun meanwhile and has taken fewer.
@@ -168,7 +168,7 @@ interface BlockReplica {
 
   inventory @2 (at :At, chain :UInt32, above :UInt64, blocksMax :UInt32, upTo :UInt64)
       -> (err :T.Errno, blocks :List(BlockState), atEnd :Bool);
-  # Blocks of a chain with ids above `above` and up to `upTo` (0: no limit; older daemons ignore it), in order. Only `atEnd` says
+  # Blocks of a chain with ids above `above` and up to `upTo` (0: no limit), in order. Only `atEnd` says
   # that there are no more: a slow disk gives a short page.
 
   remove @3 (at :At, blocks :List(UInt64)) -> (err :T.Errno);
@@ -196,12 +196,12 @@ interface BlockReplica {
   # As StorageDaemon.writeSmall to write. Only the first try of an update comes so: whoever waits for an earlier one makes nobody else wait.
 
   applyUpdates @8 (updates :List(Apply)) -> (applied :List(Applied));
-  # As applySmall, with all fields of Update. An older daemon gets the whole block instead.
+  # As applySmall, with all fields of Update.
   # Here an update may be empty: it only raises the version (Z7).
 
   summary @9 (at :At, first :UInt64, bits :UInt8) -> (err :T.Errno, parts :List(RangeDigest));
   # Of the 2^bits ids from `first`: the digests of its 64 equal parts, without those that have no blocks (C15). NOT_SUP: this store
-  # has not been converted to format 5. Older daemons do not know this call.
+  # has not been converted to format 5.
   struct RangeDigest { first @0 :UInt64; digest @1 :UInt64; }
 }
 
@@ -238,7 +238,7 @@ interface Fragments {
   }
   enum Room { any @0; aboveFloor @1; borrowed @2; }  # that it may take (H14); the last is of the reserve too
   seal @4 (at :At, sequence :UInt64, ref :Ref, sealed :Bool) -> (err :T.Errno);
-  # Unsealing applies to the block's fragment whatever its manifest; older daemons compare that.
+  # Unsealing applies to the block's fragment whatever its manifest.
   remove @5 (at :At, sequence :UInt64, refs :List(Ref)) -> (err :T.Errno);
   # At most kBlocksPerReclaimMax, of one chain. Absent ones count as removed.
 
@@ -257,7 +257,7 @@ interface Fragments {
   summary @8 (at :At, sequence :UInt64, above :Ref, upTo :UInt64) -> (err :T.Errno, ranges :List(Range), upTo :UInt64);
   # Ordered like `list`. The ranges with fragments or a chainState, ascending, up to the answer's `upTo`. NOT_SUP: it has no digests.
   confirm @9 (at :At, above :Ref, upTo :UInt64, ranges :List(Range)) -> ();
-  # Replaces the chainStates between these ids. Older daemons know neither call.
+  # Replaces the chainStates between these ids.
 }
 
 interface StoreDoor {
@@ -265,7 +265,7 @@ interface StoreDoor {
   storage @0 () -> (storage :StorageDaemon);
   replica @1 () -> (replica :BlockReplica);
   admin @2 (padding :Data) -> (admin :StoreAdmin, padding :Data);
-  # The padding is sent back, so that the call can probe a link (H4). Older daemons ignore it.
+  # The padding is sent back, so that the call can probe a link (H4).
   via @3 (node :UInt32) -> (door :StoreDoor);
   # The door of another daemon, which the caller cannot reach: this one passes the calls on. Waits until it is connected with that one.
   fragments @4 () -> (fragments :Fragments);
@@ -282,13 +282,13 @@ interface StoreAdmin {
   mend @4 (block :UInt64, from :UInt32) -> (err :T.Errno);
   # Takes the copy of that node, unless it is older than the one here. WRONG_EPOCH: one of the two does not serve its chain.
   fragments @5 (aboveKey :UInt64) -> (fragments :List(FragmentState), atEnd :Bool);
-  # All that the store has, in order of key. `blocks` does not list them. Older daemons know neither this call nor the next.
+  # All that the store has, in order of key. `blocks` does not list them.
   reconcile @6 (block :UInt64) -> (err :T.Errno);
   # To the head: it compares the block with its fragments now, and repairs or deletes them (Z7, Z8). CORRUPT: a part of the block is lost.
   # AGAIN: something remains to be done. WRONG_EPOCH: this is not the head.
 
   setAside @7 (after :SetAsideVersion) -> (versions :List(SetAsideVersion));
-  # The next ones in order of block, epoch, version and kind. Empty: the end. Older daemons do not know these three calls.
+  # The next ones in order of block, epoch, version and kind. Empty: the end.
   readSetAside @8 (version :SetAsideVersion, offset :UInt32, bytes :UInt32) -> (err :T.Errno, data :Data, lost :Data);
   # At most kReadBytesMax; shorter at its end. lost: a bitmap of the block's units that are unreadable, and come as zeros. NO_BLOCK, CORRUPT.
   dropSetAside @9 (versions :List(SetAsideVersion)) -> (err :T.Errno);

@@ -20,8 +20,7 @@ template <typename To, typename Request, typename Reply> class Batcher final {
  public:
   using SendOne = kj::Function<kj::Promise<Reply>(const To&, Request&)>;
   using SendMany = kj::Function<kj::Promise<std::vector<Reply>>(const To&, std::vector<Request*>)>;
-  // Send one, and several in one call. They read what they send before they first wait. An older peer, which does not know the call
-  // for several, gets them one by one.
+  // These send one request, or several in one call. They read the requests before they first wait.
 
   Batcher(size_t bytesMax, SendOne sendOne, SendMany sendMany)
       : bytesMax_(bytesMax), sendOne_(kj::mv(sendOne)), sendMany_(kj::mv(sendMany)) {}
@@ -56,33 +55,26 @@ template <typename To, typename Request, typename Reply> class Batcher final {
 
   Task<void> send(To to, std::vector<Pending> requests) {
     std::erase_if(requests, [](Pending& pending) { return !pending.answer->isWaiting(); });
-    if (requests.size() > 1) {
-      std::vector<Request*> ones;
-      ones.reserve(requests.size());
-      for (auto& pending : requests) ones.push_back(&pending.one);
-      auto tried = co_await attempt(sendMany_(to, kj::mv(ones)));
-      kj::Exception failure = kj::mv(tried.failure).orDefault([]() {
-        return KJ_EXCEPTION(DISCONNECTED, "a peer has not answered all requests");
-      });
-      if (failure.getType() != kj::Exception::Type::UNIMPLEMENTED) {
-        size_t answered = 0;
-        KJ_IF_MAYBE(answers, tried.value) {
-          for (; answered < kj::min(answers->size(), requests.size()); ++answered) {
-            requests[answered].answer->fulfill(kj::mv((*answers)[answered]));
-          }
-        }
-        for (; answered < requests.size(); ++answered)
-          requests[answered].answer->reject(kj::cp(failure));
-        co_return;
-      }
+    if (requests.empty()) co_return;
+    if (requests.size() == 1) co_return co_await sendAlone(to, requests[0]);
+    std::vector<Request*> ones;
+    ones.reserve(requests.size());
+    for (auto& pending : requests) ones.push_back(&pending.one);
+    auto tried = co_await attempt(sendMany_(to, kj::mv(ones)));
+    size_t answered = 0;
+    KJ_IF_MAYBE(answers, tried.value) {
+      for (; answered < kj::min(answers->size(), requests.size()); ++answered)
+        requests[answered].answer->fulfill(kj::mv((*answers)[answered]));
     }
-    auto each = kj::heapArrayBuilder<kj::Promise<void>>(requests.size());
-    for (auto& pending : requests) each.add(sendUnbatched(to, pending));
-    co_await kj::joinPromises(each.finish());
+    if (answered == requests.size()) co_return;
+    kj::Exception failure = kj::mv(tried.failure).orDefault([]() {
+      return KJ_EXCEPTION(DISCONNECTED, "a peer has not answered all requests");
+    });
+    for (; answered < requests.size(); ++answered)
+      requests[answered].answer->reject(kj::cp(failure));
   }
 
-  kj::Promise<void> sendUnbatched(const To& to, Pending& pending) {
-    if (!pending.answer->isWaiting()) return kj::READY_NOW;
+  kj::Promise<void> sendAlone(const To& to, Pending& pending) {
     return sendOne_(to, pending.one)
         .then([&pending](Reply&& answer) { pending.answer->fulfill(kj::mv(answer)); },
               [&pending](kj::Exception&& e) { pending.answer->reject(kj::mv(e)); });

@@ -13,7 +13,6 @@ struct BatchWorld {
   kj::EventLoop loop;
   kj::WaitScope scope{loop};
   std::string calls;  // as they came: the place, then what was asked
-  bool older = false;
   bool gone = false;
   Batcher<std::string, int, int> questions{
       10,
@@ -22,7 +21,6 @@ struct BatchWorld {
         return one * 2;
       },
       [this](const std::string& to, const std::vector<int*>& all) -> kj::Promise<std::vector<int>> {
-        if (older) return KJ_EXCEPTION(UNIMPLEMENTED, "an older peer");
         if (gone) return KJ_EXCEPTION(DISCONNECTED, "it has gone");
         calls += to;
         std::vector<int> answers;
@@ -65,13 +63,8 @@ TEST(Batcher, WhoeverHasGivenUpIsNotAskedFor) {
   EXPECT_EQ(w.calls, "a1,3, ");
 }
 
-TEST(Batcher, AnOlderPeerIsAskedOneByOneAndAFailureIsToldToAll) {
+TEST(Batcher, AFailureIsToldToAll) {
   BatchWorld w;
-  w.older = true;
-  auto one = w.ask("a", 1), two = w.ask("a", 2);
-  EXPECT_EQ(one.wait(w.scope) + two.wait(w.scope), 6);
-  EXPECT_EQ(w.calls, "a1 a2 ");
-  w.older = false;
   w.gone = true;
   auto three = w.ask("a", 3), four = w.ask("a", 4);
   for (auto* each : {&three, &four}) {

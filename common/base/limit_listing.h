@@ -14,13 +14,8 @@ struct LimitListing {
     LoadLimit limit;
     bool hasClients = true;  // false: it names a machine that has no session
   };
-  struct OlderClient {
-    std::string machine;
-    std::string what;  // its mount point or command
-  };
 
   std::vector<Entry> entries;             // in force: users by uid, then machines by name
-  std::vector<OlderClient> olderClients;  // that obey no limit; a bounded number
   Time now;                               // the cluster's clock
 };
 

@@ -62,7 +62,7 @@ BlockUpdate fromWire(schema::Update::Reader r, UpdateFields fields) {
   auto data = r.getData();
   auto update = shapeFromWire(r, data.size(), fields);
   update.data = data;
-  // Older clients name the row's end only in a write that goes beyond it.
+  // A write that goes beyond the row's end names that end in clearFrom.
   bool extends = update.clearFrom < update.end();
   update.validEnd = extends ? update.clearFrom : kj::min(r.getValidEnd(), kBlockBytes);
   update.sync = r.getSync();

@@ -171,11 +171,8 @@ class LeaderLink::Impl final {
       kj::Promise<capnp::Response<schema::Group::WatchResults>> sent = request.send();
       auto tried = co_await attempt(kj::mv(sent));
       KJ_IF_MAYBE(failure, tried.failure) {
-        if (failure->getType() != kj::Exception::Type::UNIMPLEMENTED || contact.onlyOf) {
-          kj::throwFatalException(
-              unreachable(kj::str(contact.address, ": ", failure->getDescription())));
-        }
-        break;
+        kj::throwFatalException(
+            unreachable(kj::str(contact.address, ": ", failure->getDescription())));
       }
       auto state = KJ_ASSERT_NONNULL(tried.value).getState();
       if (contact.onlyOf && contact.onlyOf != fromWire(state.getCluster())) {
@@ -186,12 +183,6 @@ class LeaderLink::Impl final {
       contact.door = door;
       note(contact, state);
     }
-    // An older name server, which is always the leader.
-    contact.door = door;
-    contact.answers = contact.serves = true;
-    contact.error.clear();
-    choose();
-    co_await connection->onDisconnect();
   }
 
   void note(Contact& contact, schema::GroupState::Reader state) {

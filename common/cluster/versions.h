@@ -1,9 +1,10 @@
 #pragma once
-// The versions of what programs store and of what they say to each other. Whoever reads one looks at it first; where none stands it is 1.
+// The versions of what programs store, and of what they say to each other. A reader checks the
+// version first, and a missing one means 1.
 //
-// A number moves when a program that knows only the lower one would misread what is there, or harm it: not for what is merely added and
-// may be left out (rpc-schema/types.capnp has the rules). What is stored is converted at the first start of the program that raises the
-// number, and its conversion stays for ever.
+// A number rises when a program that knows only the lower one would misread or harm the data. It
+// does not rise for additions that may be left out (rpc-schema/types.capnp has the rules). Every
+// stored format opens for ever, but programs work only with those of the previous release (N7).
 //
 // Thread: any.
 
@@ -14,114 +15,29 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kNameStoreFormat = 18;    // nameserver/meta/upgrade.cc has what each is
-inline constexpr uint32_t kFirstUseFormatMax = 16;  // only `dfs upgrade finalize` goes beyond it
-inline constexpr uint32_t kNameStoreFormatWithGrace = 4;
-inline constexpr uint32_t kNameStoreFormatWithoutGrace = 3;
-inline constexpr uint32_t kNameStoreFormatWithoutPast = 2;  // until a person says `dfs keep`
+// The minor version of this program, which it names when it connects to another.
+inline constexpr uint32_t kRelease = 13;
+// The oldest release whose programs this one works with.
+inline constexpr const char* kPreviousRelease = "0.12.0";
+
+// nameserver/meta/upgrade.cc says what each format of the metadata adds.
+inline constexpr uint32_t kNameStoreFormat = 18;
+// The previous release's format. A leader raises older metadata to it before it serves.
+inline constexpr uint32_t kServedFormatMin = 17;
+
+// The format of a store's disk. Format 1 had only slots of 4 MiB, 2 had no file data in the log,
+// 3 had one slot for each block, and 4 kept its index in LMDB.
 inline constexpr uint32_t kStoreFormat = 5;
-// Of a storage daemon's disk; 1 had slots of 4 MiB alone, 2 no bytes in the log, 3 one slot for each block, 4 its index in LMDB.
-inline constexpr uint32_t kIntentLogFormat = 4;  // the last that changed the log
-inline constexpr uint32_t kDumpFormat = 2;       // rpc-schema/dump.capnp
-inline constexpr uint32_t kDumpFormatWithoutRuns = 1;
-inline constexpr uint32_t kMountStateFormat = 2;  // rpc-schema/mount_state.capnp
-inline constexpr uint32_t kMountStateFormatWithoutRecovery = 1;
-inline constexpr uint32_t kSessionVersion = 1;  // NameServer.attach, and all calls of a session
-inline constexpr uint32_t kRegistryVersion = 1;
-// Registry.register, and all that daemons and the name server say to each other.
+inline constexpr uint32_t kIntentLogFormat = 4;   // The last store format that changed the log.
+inline constexpr uint32_t kDumpFormat = 2;        // See rpc-schema/dump.capnp.
+inline constexpr uint32_t kMountStateFormat = 2;  // See rpc-schema/mount_state.capnp.
+inline constexpr uint32_t kSessionVersion = 1;    // It covers NameServer.attach and Session.
+inline constexpr uint32_t kRegistryVersion = 1;   // It covers the calls of stores and the leader.
 
-enum class Feature : uint8_t {
-  // What a cluster may use once its metadata has reached a format.
-  GROUPS,  // from the first join, or `dfs upgrade finalize`
-  SECURITY,
-  SNAPSHOTS,
-  QUOTAS,
-  SNAPSHOT_HOLDS,
-  SAVED_PERMISSIONS,
-  METADATA_QUOTAS,
-  HISTORY_AGE_CLOCK,
-  HISTORY_BY_CONSUMER,
-  OVERWRITE_EPOCHS,
-  READ_ONLY_CHAINS,
-  MACHINE_RENAMING,
-  FORMAT_IN_VIEW,
-  SHARED_UNITS,  // and holes within blocks
-  MIRRORS,       // and backup jobs
-  PRECONDITIONS,
-  COMPACT_BACKUPS,
-  STORE_TREE_INDEX,
-  STORED_DATA_VERSIONS,
-  RESTRICTED_WRITE_BEHIND,
-  LOAD_LIMITS,
-  ENFORCED_RETENTION,
-  DEFAULT_QUOTAS,
-  EXPIRY_PACED_BY_DEPTH,
-  STORAGE_CLASSES,  // and policies
-  COLD_DATA,
-  OUTAGE_RECORDS,
-  SCOPED_CAPABILITIES,
-  FORCED_DRAINS,
-  ORDERED_LINKS,
-  ACCESS_IN_COMMITS,
-  SAFETY_RECORDS,
-  BLOCK_DEVICE_MOUNTS,
-};
-
-constexpr uint32_t firstFormatWith(Feature feature) {
-  switch (feature) {
-    case Feature::GROUPS:
-      return 5;
-    case Feature::SECURITY:
-      return 6;
-    case Feature::SNAPSHOTS:
-    case Feature::QUOTAS:
-      return 7;
-    case Feature::SNAPSHOT_HOLDS:
-    case Feature::SAVED_PERMISSIONS:
-    case Feature::METADATA_QUOTAS:
-    case Feature::HISTORY_AGE_CLOCK:
-    case Feature::HISTORY_BY_CONSUMER:
-    case Feature::OVERWRITE_EPOCHS:
-    case Feature::READ_ONLY_CHAINS:
-    case Feature::MACHINE_RENAMING:
-      return 8;
-    case Feature::FORMAT_IN_VIEW:
-    case Feature::SHARED_UNITS:
-      return 9;
-    case Feature::MIRRORS:
-      return 10;
-    case Feature::PRECONDITIONS:
-      return 11;
-    case Feature::COMPACT_BACKUPS:
-    case Feature::STORE_TREE_INDEX:
-      return 12;
-    case Feature::STORED_DATA_VERSIONS:
-    case Feature::RESTRICTED_WRITE_BEHIND:
-      return 13;
-    case Feature::LOAD_LIMITS:
-    case Feature::ENFORCED_RETENTION:
-    case Feature::DEFAULT_QUOTAS:
-    case Feature::EXPIRY_PACED_BY_DEPTH:
-      return 14;
-    case Feature::STORAGE_CLASSES:
-      return 15;
-    case Feature::COLD_DATA:
-      return 16;
-    case Feature::OUTAGE_RECORDS:
-    case Feature::SCOPED_CAPABILITIES:
-    case Feature::FORCED_DRAINS:
-    case Feature::ORDERED_LINKS:
-    case Feature::ACCESS_IN_COMMITS:
-      return 17;
-    case Feature::SAFETY_RECORDS:
-    case Feature::BLOCK_DEVICE_MOUNTS:
-      return 18;
-  }
-  return UINT32_MAX;
-}
-
-constexpr bool supports(uint32_t format, Feature feature) {
-  return format >= firstFormatWith(feature);
+// Whatever the previous release does not know begins once `dfs upgrade finalize` has raised the
+// metadata to this program's format.
+constexpr bool isFinalized(uint32_t metadataFormat) {
+  return metadataFormat >= kNameStoreFormat;
 }
 
 constexpr uint32_t versionOr1(uint32_t told) {

@@ -36,7 +36,7 @@ class MethodTable {
     add<schema::NameDoor>(anybody, {"security"});
     add<schema::NameDoor>(members, {"nameServer", "group"});
     add<schema::NameDoor>(clients, {"admin"});
-    add<schema::NameDoor>(servers, {"registry", "raft", "relayed"});
+    add<schema::NameDoor>(servers, {"registry", "raft", "obsoleteRelayed"});
     // The name server writes the audit lines for these, with their outcomes.
     add<schema::Security>(anybody, {"enroll"});
     add<schema::Security>(members, {"leave"});
@@ -45,7 +45,7 @@ class MethodTable {
     add<schema::NameServer>(members, {"attach", "died"});
     add<schema::Session>(members,
                          {"claim",     "renew",    "lookup",   "getattr",    "readdir", "readlink",
-                          "rows",      "apply",    "acquire",  "granted",    "release", "releasing",
+                          "rows",      "apply",    "acquire",  "obsoleteGranted",    "release", "releasing",
                           "unpin",     "allot",    "statfs",   "view",       "end",     "getxattr",
                           "listxattr", "lock",     "testLock", "cancelLock", "sync",    "lookupAt",
                           "readdirAt", "versions", "deleted",  "purge",      "keeping", "lastUse"});
@@ -55,7 +55,7 @@ class MethodTable {
                   "appliedRequests", "historyUsage", "setDefaultQuota"});
     add<schema::Session>(members, {"loadLimits", "setLoadLimit"});
     add<schema::Session>(members, {"nearestPolicy", "policies", "planPolicy", "setPolicy"});
-    add<schema::Session>(members, {"checkFile", "suspectsLoss", "metadataFormat"});
+    add<schema::Session>(members, {"checkFile", "suspectsLoss", "obsoleteMetadataFormat"});
     add<schema::Session>(members, {"changes", "watched", "applyAgain"});
     add<schema::Session>(clients, {"delegateLocks", "returnLocks", "publishMany"});
     add<schema::Admin>(clients,

@@ -34,9 +34,9 @@ constexpr RoleRow kRoleRows[] = {
     {Access::RESTRICTED, "Session", "applyInOrder appliedRequests historyUsage setDefaultQuota"},
     {Access::RESTRICTED, "Session", "loadLimits setLoadLimit applyAgain"},
     {Access::RESTRICTED, "Session", "nearestPolicy policies planPolicy setPolicy"},
-    {Access::RESTRICTED, "Session", "checkFile suspectsLoss metadataFormat changes watched"},
+    {Access::RESTRICTED, "Session", "checkFile suspectsLoss obsoleteMetadataFormat changes watched"},
     {Access::RESTRICTED, "Session",
-     "claim renew lookup getattr readdir readlink rows apply acquire granted release releasing "
+     "claim renew lookup getattr readdir readlink rows apply acquire obsoleteGranted release releasing "
      "unpin "
      "allot statfs view end getxattr listxattr lock testLock cancelLock sync lookupAt readdirAt "
      "versions deleted purge keeping lastUse"},
@@ -47,7 +47,7 @@ constexpr RoleRow kRoleRows[] = {
     {Access::CLIENT, "Admin", "status view stripes resolve rows paths locks load"},
     {Access::CLIENT, "Session", "delegateLocks returnLocks publishMany"},
     {Access::CLIENT, "StoreDoor", "via"},
-    {Access::SERVER, "NameDoor", "registry raft relayed"},
+    {Access::SERVER, "NameDoor", "registry raft obsoleteRelayed"},
     {Access::SERVER, "Security", "invite revoke status prepare close rotate phrase token rename"},
     {Access::SERVER, "Admin",
      "check namedBlocks blockUses blockPaths settle giveUpDisk order discard dump backUp"},

@@ -21,16 +21,11 @@ constexpr size_t kSweepAtLeast = 16;
 using Waiter = kj::Own<kj::PromiseFulfiller<capnp::Capability::Client>>;
 
 kj::Promise<void> checkStore(Connection& connection, Uuid wanted) {
-  // By its status, which stores of every version tell.
   auto admin = connection.bootstrap().castAs<schema::StoreDoor>().adminRequest().send().getAdmin();
-  return admin.statusRequest().send().then(
-      [wanted](auto answer) {
-        bool isIt = strstr(answer.getJson().cStr(), toString(wanted).cStr()) != nullptr;
-        KJ_REQUIRE(isIt, "another store answers at its address");
-      },
-      [](kj::Exception&& e) {
-        if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
-      });
+  return admin.statusRequest().send().then([wanted](auto answer) {
+    bool isIt = strstr(answer.getJson().cStr(), toString(wanted).cStr()) != nullptr;
+    KJ_REQUIRE(isIt, "another store answers at its address");
+  });
 }
 
 }  // namespace
