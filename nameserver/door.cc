@@ -8,8 +8,7 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kElectionAwaitedMs = 3'000;
-constexpr uint64_t kRelayDialMs = 1'000;
-constexpr uint64_t kRelayAgainMs = 50;
+constexpr uint64_t kLookAgainMs = 50;
 
 Member& memberOf(Doors& doors) {
   auto member = doors.member();
@@ -143,7 +142,7 @@ class GroupServer final : public schema::Group::Server {
   kj::Own<OpenWatches> watches_;
 };
 
-// --- without a leader: older programs try another address when they hear NOT_LEADER ---
+// --- without a leader: programs try another address when they hear NOT_LEADER ---
 
 class LeaderlessNames final : public schema::NameServer::Server {
  public:
@@ -219,11 +218,8 @@ class LeaderlessDoor final : public schema::NameDoor::Server {
 
 class Door final : public schema::NameDoor::Server {
  public:
-  Door(Doors& doors, RpcCaller caller, bool relayed)
-      : doors_(kj::addRef(doors)),
-        connection_(++doors.connections),
-        caller_(kj::mv(caller)),
-        relayed_(relayed) {}
+  Door(Doors& doors, RpcCaller caller)
+      : doors_(kj::addRef(doors)), connection_(++doors.connections), caller_(kj::mv(caller)) {}
   ~Door() noexcept(false) {
     watches_->calls.cancel(KJ_EXCEPTION(DISCONNECTED, "the caller has gone"));
     auto member = doors_->member();
@@ -263,15 +259,6 @@ class Door final : public schema::NameDoor::Server {
     context.getResults().setGroup(kj::heap<GroupServer>(*doors_, caller_, kj::addRef(*watches_)));
     return kj::READY_NOW;
   }
-  kj::Promise<void> relayed(RelayedContext context) override {
-    auto caller = context.getParams().getKeyless() ? RpcCaller{caller_.origin} : caller_;
-    if (context.getParams().getRemote()) caller.origin = Origin::ELSEWHERE;
-    if (caller.access == Access::UNCHECKED && mode() == SecurityMode::CLOSED) {
-      return KJ_EXCEPTION(DISCONNECTED, "the cluster is closed to callers without a key");
-    }
-    context.getResults().setDoor(doors_->open(kj::mv(caller), true));
-    return kj::READY_NOW;
-  }
   kj::Promise<void> security(SecurityContext context) override {
     context.getResults().setSecurity(newSecurityServer(*doors_, caller_));
     return kj::READY_NOW;
@@ -295,10 +282,10 @@ class Door final : public schema::NameDoor::Server {
           KJ_EXCEPTION(DISCONNECTED,
                        "this name server does not lead yet; after a restore that takes some 10 s"));
     }
-    return member.whileOpen<DoorClient>(findLeader(member, thisCap()));
+    return member.whileOpen<DoorClient>(awaitOwnTerm(member, thisCap()));
   }
 
-  Task<DoorClient> findLeader(Member& member, DoorClient self) {
+  Task<DoorClient> awaitOwnTerm(Member& member, DoorClient self) {
     // `self` keeps this door alive.
     auto& replicator = member.replicator();
     auto& clock = doors_->env.clock;
@@ -306,51 +293,23 @@ class Door final : public schema::NameDoor::Server {
     for (auto untilMs = clock.bootMs() + waitMs;
          clock.bootMs() < untilMs && !member.mustRecover();) {
       if (member.leader() != nullptr) co_return kj::mv(self);
-      if (!replicator.leading() && (relayed_ || caller_.overTls)) break;
-      auto leader = replicator.configuration().find(replicator.leader());
-      if (!replicator.leading() && leader != nullptr) {
-        auto id = leader->id;
-        auto addresses = textsOf(callableFromAnywhere(leader->addresses));
-        auto tried = co_await attempt(dial(doors_->env, addresses, kRelayDialMs));
-        KJ_IF_MAYBE(connection, tried.value) co_return relay(member, id, kj::mv(*connection));
-      }
+      if (!replicator.leading()) break;
       co_await member.changed().exclusiveJoin(
-          clock.timer().afterDelay(kRelayAgainMs * kj::MILLISECONDS));
+          clock.timer().afterDelay(kLookAgainMs * kj::MILLISECONDS));
     }
     co_return kj::heap<LeaderlessDoor>(*doors_);
   }
 
-  DoorClient relay(Member& member, MemberId leader, kj::Own<Connection> connection) {
-    auto request = connection->bootstrap().castAs<schema::NameDoor>().relayedRequest();
-    request.setRemote(caller_.origin == Origin::ELSEWHERE);
-    request.setKeyless(caller_.access == Access::UNCHECKED);
-    auto door = request.send().getDoor();
-    if (relays_.size() == kRelaysMax) relays_.pop_front();
-    relays_.push_back(member.whileOpen<void>(holdWhileItLeads(member, leader, kj::mv(connection))));
-    return door;
-  }
-
-  static Task<void> holdWhileItLeads(Member& member, MemberId leader,
-                                     kj::Own<Connection> connection) {
-    auto held = kj::mv(connection);
-    while (member.replicator().leader() == leader) co_await member.changed();
-  }
-
-  static constexpr size_t kRelaysMax =
-      4;  // a program asks for one service, or for the same one again
-
   kj::Own<Doors> doors_;
   const uint64_t connection_;
   const RpcCaller caller_;
-  const bool relayed_;
   kj::Own<OpenWatches> watches_ = kj::refcounted<OpenWatches>();
-  std::deque<kj::Promise<void>> relays_;
 };
 
 }  // namespace
 
-schema::NameDoor::Client Doors::open(RpcCaller caller, bool relayed) {
-  return kj::heap<Door>(*this, kj::mv(caller), relayed);
+schema::NameDoor::Client Doors::open(RpcCaller caller) {
+  return kj::heap<Door>(*this, kj::mv(caller));
 }
 
 }  // namespace dfs

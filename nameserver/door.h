@@ -1,8 +1,7 @@
 #pragma once
 // What one connection to a name server can ask for: the leader's services, the group, or a peer's place.
 //
-// Programs that do not look for the leader themselves are relayed to it, through a connection of their own that ends with its term.
-// Callers over TLS are not: the leader must know who they are (A7).
+// A member that does not lead answers NOT_LEADER, and its callers look for the leader themselves.
 //
 // Thread: the loop's. Owner: the connection; its end detaches the sessions that came through it. Calls may outlive the name server.
 
@@ -21,7 +20,7 @@ struct Doors final : public kj::Refcounted {
   std::function<kj::Promise<GroupAnswer>()> recover;
   uint64_t connections = 0;
 
-  schema::NameDoor::Client open(RpcCaller caller, bool relayed = false);
+  schema::NameDoor::Client open(RpcCaller caller);
 };
 
 }  // namespace dfs

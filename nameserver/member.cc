@@ -23,7 +23,7 @@ bool isPolicyRecord(meta::Table table, Bytes key) {
 
 Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator,
                ChangeLog& changes, const NameServerOptions& options, RosterSync& rosterSync,
-               const Machines::Group& group, FormatUpgrade upgrade)
+               const Machines::Group& group)
     : env{replicator.clock(), host.random, host.network, host.disk},
       cluster(
           newCluster(env, queries, replicator, clusterOptionsOf(options, replicator.takeover()))),
@@ -31,7 +31,7 @@ Leader::Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& repli
               {[this](InodeId file) { return sessions.isLeased(file); },
                [this](InodeId file) { sessions.askBack(file); }}),
       sessions(env, queries, replicator, changes, *cluster, surveys,
-               replicator.takeover().lastRightMs, kj::mv(upgrade)),
+               replicator.takeover().lastRightMs),
       background(env.clock, sessions.upkeep(), surveys.oldData),
       blocks(env, kv, *cluster, surveys.damage, sessions.tails(), sessions.holes(),
              surveys.policies, surveys.cold),
@@ -196,17 +196,15 @@ Task<void> Member::lead() {
   if (queries_.mustLeap()) co_await leapAhead(0);
   for (;;) {
     co_await beginTerm();
+    if (facts().format < kServedFormatMin) co_await raiseOldFormat();
     if (!isAlone()) KJ_LOG(INFO, "this name server leads", replicator_->term());
     Machines::Group group{[this]() { return facts(); },
                           [this](MemberId id) { return transport_.machineOf(id); },
                           [this](MemberId id, bool planOnly) -> kj::Promise<GroupAnswer> {
                             return manager_->remove(id, planOnly);
                           }};
-    auto upgrade = [this](Feature feature) -> kj::Promise<void> {
-      return manager_->finalizeFor(feature);
-    };
-    leader_ = kj::heap<Leader>(env_, kv_, queries_, *replicator_, changes_, options_, rosterSync_,
-                               group, upgrade);
+    leader_ =
+        kj::heap<Leader>(env_, kv_, queries_, *replicator_, changes_, options_, rosterSync_, group);
     changed_.wake();
     auto failed =
         leader_->sessions.failed().exclusiveJoin(leader_->background.failed()).then([]() -> Moment {
@@ -259,18 +257,30 @@ Task<void> Member::makeCluster() {
     changes.writeTo(create.initAccess(changes.size()));
   });
   auto err = co_await kj::mv(proposed);
-  if (err == Errno::OK && options_.newestFormat) {
-    auto raised = proposeOwn(
-        [](schema::Command::Do::Builder what) { what.setRaiseFormat(kNameStoreFormat); });
-    err = co_await kj::mv(raised);
-  }
-  if (err == Errno::OK && options_.newestFormat) {
+  if (err == Errno::OK) err = co_await raiseFormat(options_.format);
+  if (err == Errno::OK && options_.format >= kServedFormatMin) {
     auto classes = proposeOwn(
         [](schema::Command::Do::Builder what) { what.initPutChains().setUseClasses(true); });
     err = co_await kj::mv(classes);
   }
   KJ_REQUIRE(err == Errno::OK, "the cluster cannot be made", nameOf(err));
   KJ_LOG(INFO, "a cluster was created", toString(uuid));
+}
+
+Task<Errno> Member::raiseFormat(uint32_t format) {
+  return proposeOwn([format](schema::Command::Do::Builder what) { what.setRaiseFormat(format); });
+}
+
+Task<void> Member::raiseOldFormat() {
+  // The entry follows all older ones on every member, so each applies those as their format did. A
+  // member that cannot read the new format stops, so the others must be able to commit without it.
+  constexpr uint64_t kLookAgainMs = 100;
+  while (!hasQuorumThatReads(facts(), kServedFormatMin))
+    co_await env_.clock.timer().afterDelay(kLookAgainMs * kj::MILLISECONDS);
+  auto err = co_await raiseFormat(kServedFormatMin);
+  KJ_REQUIRE(err == Errno::OK, "the metadata format cannot be raised", nameOf(err));
+  KJ_LOG(WARNING, "the metadata has a new format, which older name servers refuse",
+         kServedFormatMin);
 }
 
 Task<void> Member::beginTerm() {
@@ -373,6 +383,8 @@ std::string Member::statusJson() {
   KJ_IF_MAYBE(cluster, queries_.cluster()) condition.cluster = cluster->uuid;
   if (follower_.get() != nullptr) condition.refusal = follower_->refusal();
   condition.hasRival = hasRival_;
+  condition.awaitsUpgrades = replicator_->leading() && facts().format < kServedFormatMin &&
+                             !hasQuorumThatReads(facts(), kServedFormatMin);
   return toJson(followerStatus(env_.clock, facts(), condition));
 }
 

@@ -7,6 +7,7 @@
 //   2. No step of opening depends on the number of inodes.
 //   3. Once somebody is seen to know more than the store does, nobody is served before it has leapt ahead (N6). A group of several
 //      leaps only when a person says so.
+//   4. Nobody is served while the metadata has a format below kServedFormatMin (N7).
 
 #include "nameserver/access/machines.h"
 #include "nameserver/admin/admin.h"
@@ -20,8 +21,7 @@ namespace dfs {
 
 struct Leader {
   Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator, ChangeLog& changes,
-         const NameServerOptions& options, RosterSync& rosterSync, const Machines::Group& group,
-         FormatUpgrade upgrade);
+         const NameServerOptions& options, RosterSync& rosterSync, const Machines::Group& group);
 
   // In this order: each uses those above it.
   Env env;  // with the cluster's clock
@@ -85,6 +85,8 @@ class Member {
   Task<void> rememberPeers();
   Task<Errno> proposeOwn(kj::Function<void(schema::Command::Do::Builder)> fill);
   Task<void> makeCluster();
+  Task<Errno> raiseFormat(uint32_t format);
+  Task<void> raiseOldFormat();
   Task<void> beginTerm();
   Task<void> leapAhead(uint32_t seen);
   GroupFacts facts();

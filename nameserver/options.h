@@ -34,7 +34,7 @@ struct NameServerOptions {
   uint32_t blockBytes = kBlockBytes;
   bool delaysNames = false;
   uint32_t keepDays = kKeepDays;
-  bool newestFormat = true;  // false: as a release without groups would, to test upgrades
+  uint32_t format = kNameStoreFormat;  // Tests of upgrades choose a lower one.
   ReplicatorOptions log = {};
   size_t changeLogBytes = kChangeLogBytes;
   std::optional<Founding> founding = {};  // none: it is open

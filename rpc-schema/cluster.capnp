@@ -10,8 +10,8 @@ using G = import "group.capnp";
 using S = import "security.capnp";
 
 interface NameDoor {
-  # What a connection to a name server starts with. A member that does not lead relays the first three to the leader, for programs that
-  # cannot look for it. If it knows of none for 3 s, their calls answer NOT_LEADER, and Admin.status tells what this member sees.
+  # What a connection to a name server starts with. On a member that does not lead, the calls of the first three answer NOT_LEADER, and
+  # Admin.status tells what that member sees.
   nameServer @0 () -> (nameServer :N.NameServer);
   registry @1 () -> (registry :Registry);
   admin @2 () -> (admin :A.Admin);

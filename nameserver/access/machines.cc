@@ -447,11 +447,9 @@ Task<SecurityReply> Machines::prepare(RpcCaller caller) {
   }
   auto group = group_.facts();
   auto unreachable = [&](auto& member) { return !group.of(member).reachable; };
-  if (std::ranges::any_of(group.configuration.members, unreachable) ||
-      !supports(commonFormat(group), Feature::SECURITY)) {
-    co_return SecurityReply{Errno::BUSY,
-                            "a name server is unreachable or too old; `dfs upgrade status` shows "
-                            "which. Start or upgrade it first"};
+  if (std::ranges::any_of(group.configuration.members, unreachable)) {
+    co_return SecurityReply{
+        Errno::BUSY, "a name server is unreachable; `dfs group ls` shows which. Start it first"};
   }
   auto authority = Authority::create(KJ_ASSERT_NONNULL(queries_.cluster()).uuid, newSecret(),
                                      CertificateKind::CONVERTING_AUTHORITY);

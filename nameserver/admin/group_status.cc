@@ -1,10 +1,12 @@
 #include "nameserver/admin/group_status.h"
 
+#include "common/cluster/versions.h"
 #include "common/net/access.h"
 #include "common/net/host_port.h"
 #include "common/program/config.h"
 #include "common/text/time_text.h"
 
+#include <format>
 #include <set>
 
 namespace dfs {
@@ -77,6 +79,12 @@ std::vector<HealthSentence> ownHealth(uint64_t nowMs, const GroupFacts& facts,
   if (isRevocation(condition.refusal)) {
     return {{true, "NOT_A_MEMBER", "this machine was revoked", "the others serve without it", "",
              "to use it again, run `dfs join` with a new invitation", sinceMs}};
+  }
+  if (condition.awaitsUpgrades) {
+    return {{true, "GROUP_TOO_OLD",
+             std::format("a majority of the name servers must run {} or later", kPreviousRelease),
+             "requests wait", "the leader raises the metadata format once they do",
+             "install the new version on the other name servers, and restart them", sinceMs}};
   }
   if (condition.mustRecover && condition.hasRival) {
     return {

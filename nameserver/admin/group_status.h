@@ -29,6 +29,7 @@ struct MemberCondition {
   bool diverged = false;     // as in Pong
   std::string refusal = {};  // Follower::refusal()
   bool hasRival = false;     // why it must recover: there are two groups (N10)
+  bool awaitsUpgrades = false;  // It leads, but too few voters read kServedFormatMin.
 };
 status::Cluster followerStatus(Clock& clock, const GroupFacts& facts,
                                const MemberCondition& condition);

@@ -103,10 +103,7 @@ class InDirectory final : public Backups::Place {
 kj::Promise<std::string> troubleOf(kj::Promise<Errno> put) {
   return put.then(
       [](Errno err) -> std::string { return err == Errno::OK ? "" : strerror(toHost(err)); },
-      [](kj::Exception&& e) -> std::string {
-        return errnoOf(e) == Errno::NOT_SUP ? "it runs an older DFS, which keeps no backups"
-                                            : sentenceOf(e);
-      });
+      [](kj::Exception&& e) -> std::string { return sentenceOf(e); });
 }
 
 }  // namespace
@@ -247,10 +244,8 @@ Backups::Places Backups::placesOn(const std::vector<NodeId>& stores) {
 
 Task<ChainEpochs> Backups::markBeginning() {
   ChainEpochs epochs;
-  // In older formats a restore also takes these epochs to say what has left a snapshot (F13).
-  auto scope = queries_.store().supports(Feature::OVERWRITE_EPOCHS) ? EpochScope::EXCEPT_RESYNCING
-                                                                    : EpochScope::ALL_CHAINS;
-  auto failure = co_await attempt(withTimeout(env_, kMarkMs, fences_.advanceEpochs(scope)));
+  auto failure = co_await attempt(
+      withTimeout(env_, kMarkMs, fences_.advanceEpochs(EpochScope::EXCEPT_RESYNCING)));
   if (failure != nullptr) co_return kj::mv(epochs);
   for (auto& [id, chain] : cluster_.view().chains) epochs[id] = chain.epoch;
   // A store takes writes in the old epoch until it has the new view or its lease ends.

@@ -128,18 +128,10 @@ Task<void> commitIfDue(Kv* kv, bool moreFollows) {
 
 DumpWriter::DumpWriter(ScannedKv& kv, Clock& clock, ChainEpochs epochs,
                        std::function<LogPosition()> position)
-    : kv_(kv),
-      clock_(clock),
-      epochs_(kj::mv(epochs)),
-      position_(kj::mv(position)),
-      format_(meta::Store(kv).supports(Feature::COMPACT_BACKUPS) ? kDumpFormat
-                                                                 : kDumpFormatWithoutRuns),
-      scan_(kv) {}
+    : kv_(kv), clock_(clock), epochs_(kj::mv(epochs)), position_(kj::mv(position)), scan_(kv) {}
 
 template <typename Fill> void DumpWriter::frame(kj::Vector<kj::byte>& out, Fill fill) {
-  capnp::MallocMessageBuilder message(format_ == kDumpFormatWithoutRuns
-                                          ? kPieceBytes / sizeof(capnp::word)
-                                          : capnp::SUGGESTED_FIRST_SEGMENT_WORDS);
+  capnp::MallocMessageBuilder message;
   fill(message.initRoot<Piece>());
   kj::VectorOutputStream packed;
   capnp::writePackedMessage(packed, message);
@@ -151,25 +143,13 @@ template <typename Fill> void DumpWriter::frame(kj::Vector<kj::byte>& out, Fill 
 
 void DumpWriter::addRecords(kj::Vector<kj::byte>& out) {
   RecordRunWriter run;
-  std::vector<KvRecord> records;
   auto take = [&](KvTable table, Bytes key, kj::Maybe<Bytes> value) {
     if (!position_ && meta::isSecret(table, key)) return;  // only other name servers get them (A2)
-    if (format_ != kDumpFormatWithoutRuns) return run.add(table, key, value);
-    records.push_back(KvRecord::of(table, key, value));
+    run.add(table, key, value);
   };
   auto endMs = clock_.bootMs() + kPieceMs;
   scan_.visit(kPieceBytes, take, [&]() { return clock_.bootMs() >= endMs; });
-  frame(out, [&](Piece::Builder piece) {
-    if (format_ != kDumpFormatWithoutRuns) return piece.setRun(run.bytes());
-    auto list = piece.initRecords(static_cast<uint32_t>(records.size()));
-    for (uint32_t i = 0; i < records.size(); ++i) {
-      auto to = list[i];
-      to.setTable(records[i].table);
-      to.setKey(meta::bytesOf(records[i].key));
-      to.setErased(!records[i].value);
-      if (records[i].value) to.setValue(meta::bytesOf(*records[i].value));
-    }
-  });
+  frame(out, [&](Piece::Builder piece) { piece.setRun(run.bytes()); });
 }
 
 kj::Array<kj::byte> DumpWriter::next() {
@@ -180,7 +160,7 @@ kj::Array<kj::byte> DumpWriter::next() {
     out.addAll(meta::bytesOf(kMagic));
     frame(out, [&](Piece::Builder piece) {
       auto head = piece.initHead();
-      head.setFormat(format_);
+      head.setFormat(kDumpFormat);
       toWire(KJ_ASSERT_NONNULL(queries.cluster()).uuid, head.initCluster());
       if (epochs_.empty()) return;
       auto list = head.initEpochs(static_cast<uint32_t>(epochs_.size()));

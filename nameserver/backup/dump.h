@@ -42,7 +42,6 @@ class DumpWriter {
   Clock& clock_;
   const ChainEpochs epochs_;
   const std::function<LogPosition()> position_;
-  const uint32_t format_;  // one that every release reads which runs this metadata
   KvScan scan_;
   bool begun_ = false;
   uint64_t sum_ = 0;

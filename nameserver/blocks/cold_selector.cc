@@ -19,7 +19,6 @@ bool hasFurtherUses(meta::Store& store, const BlockUse& use) {
 
 const char* conversionObstacle(Errno err) {
   if (err == Errno::NO_SPACE) return "some stores are full: free some space, or add a store";
-  if (err == Errno::NOT_SUP) return "some stores run an older release: upgrade them";
   if (err == Errno::AGAIN) return "some stores are down, missing or being repaired";
   return "some conversions have failed and are repeated: see the logs of the stores";
 }

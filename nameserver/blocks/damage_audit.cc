@@ -78,7 +78,7 @@ Task<void> DamageAudit::check(const ScanPage& page) {
   auto replicas = servingReplicas(cluster_.view(), page.chain);
   if (replicas.empty()) kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a chain has stopped"));
   for (auto replica : replicas) {
-    if (!suspects.empty()) co_await ask(replica.node, result.reported.blocks, suspects);
+    if (!suspects.empty()) co_await ask(replica.node, suspects);
   }
   for (auto& suspect : suspects) {
     // The row is read again: the file may have been cut or removed meanwhile.
@@ -97,16 +97,11 @@ void DamageAudit::finish(ChainId chain) {
     results_.emplace(chain, kj::mv(result));
 }
 
-Task<void> DamageAudit::ask(NodeId node, const Blocks& reported, std::vector<Suspect>& suspects) {
+Task<void> DamageAudit::ask(NodeId node, std::vector<Suspect>& suspects) {
   std::vector<BlockId> blocks;
   blocks.reserve(suspects.size());
   for (auto& suspect : suspects) blocks.push_back(suspect.use.block);
   auto bytes = co_await askIntactBytes(env_, cluster_, node, kj::mv(blocks));
-  if (bytes.err() == Errno::NOT_SUP) {
-    // Of an older store only what it reports by itself is known.
-    std::erase_if(suspects, [&](auto& s) { return reported.count(s.use.block) == 0; });
-    co_return;
-  }
   if (!bytes.ok())
     kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a store does not answer for the chain"));
   for (size_t i = 0; i < bytes->size(); ++i)

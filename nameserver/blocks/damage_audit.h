@@ -52,7 +52,7 @@ class DamageAudit final : public BlockVisitor {
   std::set<ChainId> readReports();  // returns the chains whose results they outdate
   void readStripeReports();
   Task<void> check(const ScanPage& page);
-  Task<void> ask(NodeId node, const Blocks& reported, std::vector<Suspect>& suspects);
+  Task<void> ask(NodeId node, std::vector<Suspect>& suspects);
   // Removes those that are intact there; throws without an answer. check() owns the references.
   size_t count(std::set<InodeId> Result::*which) const;
 

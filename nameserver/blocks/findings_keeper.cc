@@ -61,7 +61,7 @@ Task<void> FindingsKeeper::record() {
   next.hasDamagedFiles |= inherited_.hasDamagedFiles;
   next.hasUnderReplicatedFiles |= inherited_.hasUnderReplicatedFiles;
   auto store = queries_.store();
-  if (next == meta::scanFindings(store) || !store.supports(Feature::SAFETY_RECORDS)) co_return;
+  if (next == meta::scanFindings(store) || !store.isFinalized()) co_return;
   auto command = newCommand(clock_.wallTime());
   auto findings = command->getRoot<schema::Command>().getDo().initSetFindings();
   findings.setHasDamagedFiles(next.hasDamagedFiles);

@@ -101,7 +101,7 @@ Task<Sharers> askSharers(Env& env, StoreAccess& cluster, std::vector<BlockId> bl
       auto piece = kj::arrayPtr(&ids[at], std::min(kSharersBlocksPerCall, ids.size() - at));
       err = co_await askStoreForSharers(env, cluster, head, piece, sharers);
     }
-    sharers.complete &= err == Errno::OK || err == Errno::NOT_SUP;
+    sharers.complete &= err == Errno::OK;
   }
   co_return kj::mv(sharers);
 }

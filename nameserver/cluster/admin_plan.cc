@@ -141,9 +141,6 @@ struct AdminPlanner {
           node.role.isForced
               ? " is being drained already"
               : " is being drained already; --force lets it take the space of history");
-    if (command.force && !supports(view.format, Feature::FORCED_DRAINS))
-      return {{Errno::NOT_SUP,
-               "--force needs a newer metadata format: run `dfs upgrade finalize` first"}};
     node.role.duty = Duty::DRAINING;
     node.role.isForced = command.force;
     auto forecast = forecastDrain(view, stores, pools, node);
@@ -455,10 +452,8 @@ AdminPlan planServingAlone(const View& view, const StoreRegistry& registry) {
   }
   if (chains.empty())
     return {{Errno::INVAL, "no chain waits for a second store: see `dfs status`"}};
-  auto text = counted(chains.size(), "chain resumes", "chains resume") + " with one store; ";
-  text += supports(view.format, Feature::OUTAGE_RECORDS)
-              ? "when the others return, their blocks that differ are set aside"
-              : "when the others return they are overwritten, since the upgrade is not finalized";
+  auto text = counted(chains.size(), "chain resumes", "chains resume") +
+              " with one store; when the others return, their blocks that differ are set aside";
   return {{Errno::OK, kj::mv(text)}, kj::mv(chains)};
 }
 
@@ -479,11 +474,6 @@ AdminPlan planAdminCommand(const AdminCommand& command, const View& view, const 
   if (command.what == Order::SET_REPLICAS)
     return planReplicaCount(command, view, Pool(view, pools.settings().replicas), stores, registry,
                             pools.isCountInUse(pools.replicas()));
-  bool isAboutClasses = command.what == Order::SET_CLASS || command.what == Order::USE_CLASSES;
-  if (isAboutClasses && !supports(view.format, Feature::STORAGE_CLASSES)) {
-    return {{Errno::NOT_SUP,
-             "storage classes need a newer metadata format: run `dfs upgrade finalize` first"}};
-  }
   if (command.what == Order::USE_CLASSES) return planUseOfClasses(command, view, pools, stores);
   if (command.what == Order::SERVE_ALONE) return planServingAlone(view, registry);
   auto node = view.node(command.node);

@@ -27,14 +27,11 @@ bool BadBlockReport::hasLost() const {
 }
 
 BadBlockReport readBadBlocks(capnp::List<schema::Registration::BadBlock>::Reader list,
-                             kj::Maybe<schema::Damage::Reader> damage) {
+                             schema::Damage::Reader damage) {
   BadBlockReport report;
-  report.isUnverified = list.size() >= schema::Registration::LISTED_BAD_BLOCKS_MAX;
-  KJ_IF_MAYBE(told, damage) {
-    report.isUnverified = told->getUnverified();
-    for (auto chain : told->getChains())
-      report.unlisted[ChainId(chain.getChain())] = {chain.getRepairable(), chain.getLost()};
-  }
+  report.isUnverified = damage.getUnverified();
+  for (auto chain : damage.getChains())
+    report.unlisted[ChainId(chain.getChain())] = {chain.getRepairable(), chain.getLost()};
   for (auto entry : list) {
     if (report.listed.size() == schema::Registration::LISTED_BAD_BLOCKS_MAX) break;
     BlockId block(entry.getBlock());

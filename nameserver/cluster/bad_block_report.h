@@ -28,8 +28,7 @@ struct BadBlockReport {
 };
 
 BadBlockReport readBadBlocks(capnp::List<schema::Registration::BadBlock>::Reader list,
-                             kj::Maybe<schema::Damage::Reader> damage);
-// damage is null for an older daemon, which counts as unverified if its list is full.
+                             schema::Damage::Reader damage);
 
 BadBlockReport::Counts countBadBlocks(const std::vector<const BadBlockReport*>& reports);
 // A block counts once, however many stores report it. A lower bound if several stores have unlisted blocks of one chain.

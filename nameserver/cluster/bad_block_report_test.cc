@@ -15,7 +15,6 @@ TEST(BadBlockReport, H13AChainBeyondTheListIsKnownAndAnOlderDaemonsFullListIsNot
     list[i].setBlock(BlockId(ChainId(1), i + 1).value);
     list[i].setLost(true);
   }
-  EXPECT_TRUE(readBadBlocks(list, nullptr).isUnverified);
 
   auto chains = beat.initDamage().initChains(2);
   chains[0].setChain(1);

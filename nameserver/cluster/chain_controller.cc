@@ -104,7 +104,7 @@ Task<void> ChainController::step() {
 }
 
 Task<void> ChainController::recordSetAside() {
-  if (!supports(c_.view.format, Feature::SAFETY_RECORDS)) co_return;
+  if (!isFinalized(c_.view.format)) co_return;
   std::vector<NodeInfo> changed;
   for (const auto& [id, node] : c_.view.nodes) {
     const auto& reported = c_.registry.setAside(node);
@@ -205,9 +205,6 @@ std::vector<ChainId> ChainController::chainsThatMayChange(const StoreSummaries& 
 ChainReports ChainController::reportsFor(const ChainInfo& chain, const StoreSummaries& stores,
                                          const Arrivals& arrivals) {
   using Activity = schema::Registration::Activity;
-  // An older leader would never end a read-only state.
-  bool mayBeReadOnly =
-      supports(KJ_ASSERT_NONNULL(c_.state.cluster()).format, Feature::READ_ONLY_CHAINS);
   ChainReports reports;
   uint64_t most = 0;
   for (auto& m : chain.members) {
@@ -230,7 +227,7 @@ ChainReports ChainController::reportsFor(const ChainInfo& chain, const StoreSumm
       report.asksToServe = ask != store->asks.end() && ask->second == chain.epoch;
       report.canCompare = store->canCompare;
       report.untouched = store->untouched.count(chain.id) != 0;
-      report.idle = mayBeReadOnly && store->activity == Activity::IDLE;
+      report.idle = store->activity == Activity::IDLE;
       report.blocked = store->activity == Activity::BLOCKED;
       report.otherDisk = c_.registry.hasOlderDisk(*store);
     }
@@ -264,9 +261,9 @@ bool ChainController::hasCompared(ChainId chain, Latecomer late) const {
   auto& store = *c_.registry.find(late.node);
   // One record takes the place of the other, so the store is never without both.
   bool isUnrecorded = node->setAside.count == 0 && c_.registry.setAside(*node).count != 0;
-  if (isUnrecorded && supports(c_.view.format, Feature::SAFETY_RECORDS)) return false;
+  if (isUnrecorded && isFinalized(c_.view.format)) return false;
   auto told = store.compared.find(chain);
-  return !store.comparesLate || (told != store.compared.end() && told->second == late.epoch);
+  return told != store.compared.end() && told->second == late.epoch;
 }
 
 Task<void> ChainController::writeOnlineFlags() {

@@ -329,7 +329,7 @@ class Step {
                                  [&](auto& m) { return presence(m) == Presence::RESTARTED; });
     if (!restarted && next_ == before) return before;
     next_.epoch = before.epoch + 1;
-    // One that begins to serve may commit what an outage has left, or be an older daemon.
+    // One that begins to serve may commit what an outage has left.
     bool anyBegins = std::ranges::any_of(next_.members, [&](auto& m) {
       return m.state == MemberState::SERVING &&
              (presence(m) == Presence::RESTARTED ||

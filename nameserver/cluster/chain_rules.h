@@ -42,7 +42,7 @@ struct MemberReport {
   Presence presence = Presence::UNKNOWN;
   bool sinceChanged = false;  // with RESTARTED: what it had in memory is lost (Y8)
   bool asksToServe = false;   // it is synced, in this epoch of the chain (Y6)
-  bool canCompare = false;    // a daemon that knows invariant 5
+  bool canCompare = false;    // It has registered, so it can take part in invariant 5.
   bool untouched =
       false;  // stopped cleanly, and has what it had then: equal to others of which that is true
   uint64_t incarnation = 0;     // grows with each start

@@ -67,7 +67,7 @@ Task<void> ProtectionKeeper::noteFirstZones(const Arrivals& arrivals) {
 
 Task<void> ProtectionKeeper::write(Protection next) {
   seenVersion_ = 0;
-  if (next != recorded_ && supports(c_.view.format, Feature::SAFETY_RECORDS)) {
+  if (next != recorded_ && isFinalized(c_.view.format)) {
     auto err = co_await c_.putProtection(next);
     KJ_REQUIRE(err == Errno::OK, "the agreed protection could not be written", nameOf(err));
     recorded_ = next;

@@ -3,6 +3,7 @@
 #include "common/cluster/versions.h"
 
 #include <algorithm>
+#include <format>
 
 namespace dfs {
 namespace {
@@ -15,9 +16,7 @@ constexpr size_t kSampledBlocksMax = 64;  // status names files from them; `coun
 
 void noteBad(StoreLiveness& store, schema::Registration::BeatParams::Reader beat, uint64_t nowMs) {
   if (store.bad.count() == 0) store.badSinceMs = nowMs;
-  kj::Maybe<schema::Damage::Reader> damage;
-  if (beat.hasDamage()) damage = beat.getDamage();
-  store.bad = readBadBlocks(beat.getBad(), damage);
+  store.bad = readBadBlocks(beat.getBad(), beat.getDamage());
 }
 
 StoreTraffic trafficOf(schema::Registration::Traffic::Reader told) {
@@ -55,8 +54,7 @@ bool noteReport(StoreLiveness& store, schema::Registration::Report::Reader told)
                      told.getOutOfDescriptors(),
                      told.getIndexDiskFull(),
                      sampleOf(told.getRolledBack())};
-  // An older daemon does not know of the versions on its disk.
-  if (store.comparesLate) store.setAside = sampleOf(told.getSetAside());
+  store.setAside = sampleOf(told.getSetAside());
   std::vector<uint32_t> probes;
   for (auto us : told.getDiskProbesUs()) probes.push_back(us);
   store.lastDiskProbeUs = probes.empty() ? 0 : probes.back();
@@ -209,6 +207,11 @@ class RegistryServer final : public schema::Registry::Server {
       refused.why = tooNew("what this storage daemon says to a name server", version,
                            kRegistryVersion, "install the newer dfs-nameserver first")
                         .cStr();
+    } else if (params.getRelease() == 0 && !params.getComparesLate()) {
+      refused.err = Errno::REFUSED;
+      refused.why = std::format(
+          "{} runs a dfs-storaged older than {}: install the new version, and restart it",
+          node.name, kPreviousRelease);
     } else if (ours && !ends.witnesses.admits(fromWire(params.getHeard()))) {
       refused.err = Errno::AGAIN;
       refused.why =
@@ -242,15 +245,12 @@ class RegistryServer final : public schema::Registry::Server {
       }
       DiskReport disk;
       for (auto incarnation : params.getDiskSaw()) disk.saw.push_back(incarnation);
-      disk.reports = params.hasHolds();
       disk.bad = readBadBlocks({}, params.getDamage());
       bool beforeLeap = params.getHeard().getLeap() < ends->state.moment().leap;
       disk.untouched = params.getUntouched() &&
                        !beforeLeap;  // others may have gone on without it in the lost history
       disk.isBeforeLeap = beforeLeap;
-      disk.comparesLate = params.getComparesLate();
-      if (params.hasFragments())
-        disk.fragments = std::make_shared<FragmentBytes>(fromWire(params.getFragments()));
+      disk.fragments = std::make_shared<FragmentBytes>(fromWire(params.getFragments()));
       if (beforeLeap) {
         for (auto chain : params.getHolds()) disk.forgotten.insert(ChainId(chain));
       }

@@ -84,12 +84,6 @@ Task<Errno> StepContext::putProtection(const Protection& protection) {
   return proposeForErrno(proposer, kj::mv(message));
 }
 
-Task<Errno> StepContext::raiseFormat(uint32_t format) {
-  auto message = proposer.command();
-  message->getRoot<schema::Command>().getDo().setRaiseFormat(format);
-  return proposeForErrno(proposer, kj::mv(message));
-}
-
 ChainInfo StepContext::foundChain(ChainId id, NodeId finder) {
   // Its pool is not known, but no file has its blocks.
   auto epoch = firstAfter(leapOf(view.version, kVersionBits), kVersionBits);
@@ -98,7 +92,7 @@ ChainInfo StepContext::foundChain(ChainId id, NodeId finder) {
 
 StorageClass StepContext::classToRecord(StorageClass recorded, StorageClass reported) const {
   bool isFirst = recorded == StorageClass::ANY && reported <= StorageClass::HDD;
-  return isFirst && supports(view.format, Feature::STORAGE_CLASSES) ? reported : recorded;
+  return isFirst ? reported : recorded;
 }
 
 }  // namespace dfs

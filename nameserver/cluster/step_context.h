@@ -29,7 +29,6 @@ struct StepContext {
   Task<Errno> putNode(const NodeInfo& node);
   Task<Errno> putPoolSettings(uint8_t replicas, bool useClasses);  // 0, false: unchanged
   Task<Errno> putProtection(const Protection& protection);
-  Task<Errno> raiseFormat(uint32_t format);
 
   ChainInfo foundChain(ChainId id, NodeId finder);  // one that only this store knows (H6)
   StorageClass classToRecord(StorageClass recorded, StorageClass reported) const;  // J1

@@ -84,12 +84,6 @@ void StoreAdmission::validate(PendingRegistration& pending) {
   if (std::ranges::any_of(queue_, [&](auto& other) { return outranks(other, pending); }))
     return refuse(pending, Errno::STALE,
                   "a newer registration of this store came at the same time");
-  if (pending.disk.fragments == nullptr && supports(c_.view.format, Feature::COLD_DATA) &&
-      hasStripes(c_.view)) {
-    return refuse(pending, Errno::REFUSED,
-                  "this cluster has cold data, which " + node.name +
-                      " is too old to handle: install the newer dfs-storaged");
-  }
   auto known = byUuid(c_.view, node.uuid);
   if (known == nullptr && c_.view.nodes.size() >= kStoresMax) {
     return refuse(pending, Errno::INVAL,
@@ -221,12 +215,11 @@ Task<void> StoreAdmission::finishBatch() {
 
 void StoreAdmission::noteDisk(NodeId node, const DiskReport& disk) {
   auto& store = c_.registry.liveness(node);
-  store.canCompare = !disk.saw.empty();
-  store.counting = disk.reports;
+  store.canCompare = true;
+  store.counting = true;
   store.bad = disk.bad;
   store.badSinceMs = store.lastBeatMs;
-  if (disk.fragments != nullptr) store.noteFragments(disk.fragments);
-  store.comparesLate = disk.comparesLate;
+  store.noteFragments(disk.fragments);
   if (!disk.untouched && !disk.isBeforeLeap) return;
   auto& chains = disk.untouched ? store.untouched : store.awaitsNobodyIn;
   for (auto& chain : chainsWaitingFor(c_.view, node)) chains.insert(chain.id);

@@ -18,12 +18,10 @@ struct DiskReport {
   // What a registering daemon says of its disk: schema::Registry.
   std::vector<uint64_t> saw;
   bool untouched = false;
-  bool reports = false;  // its beats will tell what it holds
   std::set<ChainId> forgotten;
   // What it has of these is from before the last leap, and was not compared since (H6).
   bool isBeforeLeap = false;
-  bool comparesLate = false;
-  std::shared_ptr<const FragmentBytes> fragments;  // null: it knows no cold blocks
+  std::shared_ptr<const FragmentBytes> fragments;
   BadBlockReport
       bad;  // known from the start, or another member could be dropped before the first heartbeat
 

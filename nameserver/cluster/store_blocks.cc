@@ -7,10 +7,6 @@ namespace {
 
 constexpr uint64_t kBlockCallMs = 3'000, kIntactCallMs = 5'000;
 
-Errno errorOfBlockCall(const kj::Exception& e) {
-  return errnoOf(e) == Errno::NOT_SUP ? Errno::NOT_SUP : Errno::AGAIN;
-}
-
 }  // namespace
 
 std::vector<ChainReplica> servingReplicas(const View& view, ChainId chain) {
@@ -33,7 +29,7 @@ Task<Outcome<StoredExtents>> askExtents(Env& env, StoreAccess& cluster, ChainRep
   auto list = request.initBlocks(blocks.size());
   for (unsigned i = 0; i < list.size(); ++i) list.set(i, blocks[i].value);
   auto tried = co_await attempt(withTimeout<Answer>(env, kBlockCallMs, request.send()));
-  KJ_IF_MAYBE(e, tried.failure) co_return errorOfBlockCall(*e);
+  if (tried.failure != nullptr) co_return Errno::AGAIN;
   auto& answer = KJ_ASSERT_NONNULL(tried.value);
   auto told = answer.getExtents();
   if (answer.getErr() != Errno::OK || told.size() != blocks.size()) co_return Errno::AGAIN;
@@ -41,7 +37,7 @@ Task<Outcome<StoredExtents>> askExtents(Env& env, StoreAccess& cluster, ChainRep
   extents.reserve(blocks.size());
   for (auto one : told) {
     extents.push_back({blocks[extents.size()], one.getEpoch(), one.getVersion(), one.getLength()});
-    if (one.getTellsHoles()) extents.back().holes = HoleMap::decode(one.getHoles());
+    extents.back().holes = HoleMap::decode(one.getHoles());
     extents.back().code = fromWire(one.getCode());
     extents.back().isLost = one.getIsLost();
   }
@@ -57,7 +53,7 @@ Task<Outcome<std::vector<uint32_t>>> askIntactBytes(Env& env, StoreAccess& clust
   auto list = request.initBlocks(blocks.size());
   for (unsigned i = 0; i < list.size(); ++i) list.set(i, blocks[i].value);
   auto tried = co_await attempt(withTimeout<Answer>(env, kIntactCallMs, request.send()));
-  KJ_IF_MAYBE(e, tried.failure) co_return errorOfBlockCall(*e);
+  if (tried.failure != nullptr) co_return Errno::AGAIN;
   auto& answer = KJ_ASSERT_NONNULL(tried.value);
   auto told = answer.getBytes();
   if (answer.getErr() != Errno::OK || told.size() != blocks.size()) co_return Errno::AGAIN;
@@ -96,7 +92,7 @@ Task<Errno> trimBlock(Env& env, StoreAccess& cluster, ChainReplica head, StoredE
   request.getTo().setVersion(to.version);
   request.getTo().setLength(to.length);
   auto tried = co_await attempt(withTimeout<Answer>(env, kBlockCallMs, request.send()));
-  KJ_IF_MAYBE(e, tried.failure) co_return errorOfBlockCall(*e);
+  if (tried.failure != nullptr) co_return Errno::AGAIN;
   auto err = KJ_ASSERT_NONNULL(tried.value).getErr();
   co_return err == Errno::WRONG_EPOCH ? Errno::AGAIN : err;
 }
@@ -118,7 +114,7 @@ Task<Outcome<ConversionAnswer>> askConversions(Env& env, StoreAccess& cluster, C
     if (wanted[i].code) toWire(wanted[i].code, list[i].initCode());
   }
   auto tried = co_await attempt(withTimeout<Answer>(env, kBlockCallMs, request.send()));
-  KJ_IF_MAYBE(e, tried.failure) co_return errorOfBlockCall(*e);
+  if (tried.failure != nullptr) co_return Errno::AGAIN;
   auto& answer = KJ_ASSERT_NONNULL(tried.value);
   if (answer.getErr() != Errno::OK) co_return Errno::AGAIN;
   ConversionAnswer result{.lastFailure = answer.getLastFailure()};

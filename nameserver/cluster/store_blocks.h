@@ -2,8 +2,7 @@
 // The name server's calls to one store about individual blocks.
 //
 // Thread: the loop's. `env` and `cluster` outlive each call.
-// Errors: AGAIN, the store did not answer or does not serve the chain in that epoch; NOT_SUP, it
-// runs an older release.
+// Errors: AGAIN, the store did not answer or does not serve the chain in that epoch.
 
 #include "common/async/task.h"
 #include "common/base/hole_map.h"
@@ -27,7 +26,7 @@ struct StoredExtent {
   BlockId block;
   uint64_t epoch = 0, version = 0;    // of its last update
   uint32_t length = 0;                // 0: it is not there
-  std::optional<HoleMap> holes = {};  // none: it is not there, or the store is too old to tell
+  std::optional<HoleMap> holes = {};  // none: it is not there
   ErasureCode code = {};              // none: it has replicas
   bool isLost = false;  // only from the head: it is cold, and a part cannot be decoded
 };

@@ -48,8 +48,7 @@ struct StoreLiveness {
   bool canCompare = false;           // MemberReport
   std::set<ChainId> untouched;       // chains whose data is unchanged since its clean shutdown
   std::set<ChainId> awaitsNobodyIn;  // as in MemberReport, until these chains serve
-  bool comparesLate = false;   // these two as in schema::Registry and Registration
-  std::map<ChainId, uint64_t> compared;
+  std::map<ChainId, uint64_t> compared;  // As in schema::Registration.
   HeldBytes held;
   bool counting = false;             // `held` is yet to come
   std::map<NodeId, FaultyLink> faultyLinks;

@@ -56,9 +56,6 @@ Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo se
     }
     KJ_IF_MAYBE(failure, tried.failure) {
       co_await discardSnapshot(env);
-      if (failure->getType() == kj::Exception::Type::UNIMPLEMENTED) {
-        refuseJoining("that name server is of an older version; upgrade it first");
-      }
       if (!mayRetry(*failure)) refuseJoining(sentenceOf(*failure));
       leader.disconnect();
     }

@@ -70,12 +70,7 @@ Task<GroupAnswer> GroupManager::lead(MemberId member) {
 }
 
 Task<GroupAnswer> GroupManager::finalize(bool planOnly) {
-  return inTurn([this, planOnly]() { return finalizeNow(planOnly, std::nullopt); });
-}
-
-Task<void> GroupManager::finalizeFor(Feature feature) {
-  auto finalized = inTurn([this, feature]() { return finalizeNow(false, feature); });
-  co_await kj::mv(finalized);
+  return inTurn([this, planOnly]() { return finalizeNow(planOnly); });
 }
 
 GroupAnswer GroupManager::reserve(const std::string& name, uint32_t membersMax) {
@@ -110,8 +105,8 @@ Task<GroupAnswer> GroupManager::admitNow(Applicant applicant) {
   auto facts = facts_();
   auto answer = mayJoin(facts, applicant);
   if (answer.err != Errno::OK) co_return answer;
-  if (!supports(facts.format, Feature::GROUPS))
-    co_await raiseFormat(firstFormatWith(Feature::GROUPS));
+  if (facts.format < kServedFormatMin)
+    co_return GroupAnswer{Errno::AGAIN, "the leader is raising the format of the metadata"};
   if (facts.configuration.group == 0) {
     facts.configuration.group = env_.random.next() | 1;
     co_await change(facts.configuration);
@@ -169,7 +164,7 @@ Task<GroupAnswer> GroupManager::leadNow(MemberId id) {
   co_return GroupAnswer{Errno::OK, member.name + " leads"};
 }
 
-Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly, std::optional<Feature> firstUse) {
+Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly) {
   auto facts = facts_();
   for (auto& member : facts.configuration.members) {
     if (facts.of(member).reachable) continue;
@@ -177,11 +172,7 @@ Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly, std::optional<Feature
                                            " is unreachable, so its version is not known; "
                                            "start it, or remove it with `dfs group remove`"};
   }
-  auto format = upgradeFormat(facts);
-  if (firstUse) {
-    format = std::min(format, kFirstUseFormatMax);
-    if (!supports(format, *firstUse) || format < facts.format) format = facts.format;
-  }
+  auto format = std::min(commonFormat(facts), kNameStoreFormat);
   auto number = std::to_string(format);
   if (format == facts.format) {
     co_return GroupAnswer{Errno::OK,
@@ -189,9 +180,6 @@ Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly, std::optional<Feature
   }
   auto text = std::string("the metadata ") + (planOnly ? "gets" : "now has") + " format " + number +
               ", which older name servers refuse";
-  if (supports(format, Feature::STORE_TREE_INDEX) &&
-      !supports(facts.format, Feature::STORE_TREE_INDEX))
-    text += "; the stores convert their index, after which not even a dump allows a rollback";
   if (!planOnly) co_await raiseFormat(format);
   co_return GroupAnswer{Errno::OK, text};
 }

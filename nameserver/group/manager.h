@@ -4,7 +4,7 @@
 // Thread: the loop's. Owner: Member, across terms; it does nothing while this member follows. Its tasks end before it does.
 // Invariants:
 //   1. One change at a time, each computed anew from the log's configuration.
-//   2. No second member is added before the store has a format that older name servers refuse.
+//   2. No second member is added before the store has at least kServedFormatMin.
 
 #include "common/cluster/versions.h"
 #include "nameserver/group/roles.h"
@@ -24,8 +24,6 @@ class GroupManager {
   Task<GroupAnswer> remove(MemberId member, bool planOnly);
   Task<GroupAnswer> lead(MemberId member);
   Task<GroupAnswer> finalize(bool planOnly);
-  Task<void> finalizeFor(Feature feature);
-  // At its first use: up to kFirstUseFormatMax, and only if the new format has the feature.
   GroupAnswer reserve(const std::string& name, uint32_t membersMax);
 
   Task<void> handOver();  // to whoever can lead best, if it leads and there is one
@@ -37,7 +35,7 @@ class GroupManager {
   Task<GroupAnswer> admitNow(Applicant applicant);
   Task<GroupAnswer> removeNow(MemberId id, bool planOnly);
   Task<GroupAnswer> leadNow(MemberId id);
-  Task<GroupAnswer> finalizeNow(bool planOnly, std::optional<Feature> firstUse);
+  Task<GroupAnswer> finalizeNow(bool planOnly);
   Task<GroupAnswer> maintain();
   Task<void> maintainForever();
   Task<void> change(Configuration next);

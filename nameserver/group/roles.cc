@@ -79,7 +79,7 @@ GroupAnswer mayJoin(const GroupFacts& facts, const Applicant& applicant) {
   if (!isWellFormed(member)) {
     return {Errno::INVAL, "a member needs a name and an address without control characters"};
   }
-  if (applicant.format < std::max(facts.format, firstFormatWith(Feature::GROUPS))) {
+  if (applicant.format < std::max(facts.format, kServedFormatMin)) {
     return {Errno::REFUSED, "the cluster's metadata has format " + std::to_string(facts.format) +
                                 ", which " + member.name +
                                 " cannot read; install a newer DFS there"};
@@ -160,10 +160,13 @@ uint32_t commonFormat(const GroupFacts& facts) {
   return std::max(common, facts.format);
 }
 
-uint32_t upgradeFormat(const GroupFacts& facts) {
-  auto common = std::min(commonFormat(facts), kNameStoreFormat);
-  if (supports(common, Feature::SNAPSHOTS)) return common;
-  return std::max(std::min(common, firstFormatWith(Feature::GROUPS)), facts.format);
+bool hasQuorumThatReads(const GroupFacts& facts, uint32_t format) {
+  auto reads = [&](const MemberInfo& member) {
+    auto& progress = facts.of(member);
+    return member.voter && progress.reachable && progress.pong.format >= format;
+  };
+  return std::cmp_greater_equal(std::ranges::count_if(facts.configuration.members, reads),
+                                facts.configuration.quorum());
 }
 
 }  // namespace dfs

@@ -46,7 +46,6 @@ GroupAnswer mayRemove(const GroupFacts& facts, MemberId member);
 
 int failuresTolerated(const GroupFacts& facts);  // further ones; negative: there is no quorum
 uint32_t commonFormat(const GroupFacts& facts);  // the highest that all are known to read
-uint32_t upgradeFormat(const GroupFacts& facts);
-// To which an upgrade raises it. Only a secure cluster needs a higher one, and gets it with its key.
+bool hasQuorumThatReads(const GroupFacts& facts, uint32_t format);
 
 }  // namespace dfs

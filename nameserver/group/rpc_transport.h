@@ -62,7 +62,7 @@ class RpcTransport final : public PeerTransport {
     bool kept = false;
     uint64_t heardMs = 0;
     MachineId machine;
-    uint64_t instance = 0;  // at the other end of the channel; 0: an older program
+    uint64_t instance = 0;  // at the other end of the channel
     uint64_t nextTestDialMs = 0;
     bool cannotDial = false;
     kj::Promise<void> keeping = nullptr, testingDial = nullptr;

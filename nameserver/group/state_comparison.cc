@@ -15,7 +15,7 @@ constexpr uint64_t kAskForRepairsMs = 2'000;
 
 template <typename T>
 kj::Promise<T> answerOr(Env& env, const T& otherwise, kj::Promise<T> answer) {
-  // A member may be down, behind, or of an older version.
+  // A member may be down or behind.
   return withTimeout(env, kComparisonAnswerMs, kj::mv(answer)).catch_([otherwise](kj::Exception&&) {
     return otherwise;
   });

@@ -1,6 +1,6 @@
 #include "nameserver/meta/access.h"
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/record_bytes.h"
 #include "nameserver/meta/spare_inodes.h"
 #include "nameserver/meta/upgrade.h"

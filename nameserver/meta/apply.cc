@@ -5,10 +5,10 @@
 // comes from no live session, executes nothing.
 
 #include "common/base/limits.h"
-#include "common/cluster/versions.h"
 #include "common/posix/command_traits.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/access.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/holders.h"
 #include "nameserver/meta/load_limits.h"
 #include "nameserver/meta/operations.h"

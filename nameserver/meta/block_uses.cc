@@ -1,7 +1,7 @@
 #include "nameserver/meta/block_uses.h"
 
-#include "common/cluster/versions.h"
 #include "nameserver/meta/block_references.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/record_bytes.h"
 #include "nameserver/meta/snapshots/preimages.h"

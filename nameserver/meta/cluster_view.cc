@@ -2,7 +2,7 @@
 // newer than what stands.
 
 #include "common/base/limits.h"
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/stored_versions.h"
 #include "nameserver/meta/stripe_limits.h"

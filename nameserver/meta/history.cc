@@ -5,9 +5,9 @@
 
 #include "common/base/limits.h"
 #include "common/cluster/moment.h"
-#include "common/cluster/versions.h"
 #include "nameserver/meta/access.h"
 #include "nameserver/meta/block_references.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/may_be_behind.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/queries.h"

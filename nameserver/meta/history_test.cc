@@ -1,7 +1,7 @@
 // Histories that part, and leaps (N6); the formats of the store.
 
 #include "common/cluster/moment.h"
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/upgrade.h"
 #include "tests/support/nameserver/test_world.h"
 

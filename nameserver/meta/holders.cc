@@ -1,7 +1,7 @@
 #include "nameserver/meta/holders.h"
 
 #include "common/base/limits.h"
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/stored_versions.h"
 
 namespace dfs {

@@ -1,6 +1,6 @@
 #include "nameserver/meta/load_limits.h"
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/record_bytes.h"
 
 #include <algorithm>

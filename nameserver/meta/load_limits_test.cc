@@ -1,6 +1,6 @@
 #include "nameserver/meta/load_limits.h"
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "tests/support/nameserver/test_world.h"
 
 #include <kj/encoding.h>

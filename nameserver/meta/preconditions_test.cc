@@ -1,7 +1,7 @@
 // Preconditions (X2), and the record of an evicted session's requests (D5).
 
-#include "common/cluster/versions.h"
 #include "nameserver/meta/applied_requests.h"
+#include "nameserver/meta/features.h"
 #include "tests/support/nameserver/test_world.h"
 
 #include <kj/encoding.h>

@@ -5,8 +5,8 @@
 // reclaim and is never named again.
 
 #include "common/base/limits.h"
-#include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/operations.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // Questions about the view, sessions and blocks.
 
-#include "common/cluster/versions.h"
 #include "nameserver/meta/access.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/store.h"
@@ -53,7 +53,7 @@ View Queries::viewWith(const std::set<ChainId>& chains) {
   auto record = store.cluster();
   KJ_IF_MAYBE(c, record) {
     view.cluster = c->uuid;
-    if (supports(c->format(), Feature::FORMAT_IN_VIEW)) view.format = c->format();
+    view.format = c->format();
   }
   for (auto cursor = store.from(Table::NODE, key(0)); cursor->valid(); cursor->next()) {
     NodeId id(keyNumber(cursor->key(), 0));

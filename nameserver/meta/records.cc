@@ -2,7 +2,7 @@
 
 #include "nameserver/meta/records.h"
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/record_bytes.h"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "nameserver/meta/safety_records.h"
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/record_bytes.h"
 
 #include <set>

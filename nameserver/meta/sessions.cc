@@ -3,9 +3,9 @@
 // longer, so that it never begins again.
 
 #include "common/base/limits.h"
-#include "common/cluster/versions.h"
 #include "nameserver/meta/access.h"
 #include "nameserver/meta/applied_requests.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/snapshots/offsite_table.h"
 #include "nameserver/meta/spare_inodes.h"

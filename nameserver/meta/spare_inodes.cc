@@ -1,7 +1,7 @@
 #include "nameserver/meta/spare_inodes.h"
 
-#include "common/cluster/versions.h"
 #include "nameserver/meta/access.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/keys.h"
 #include "nameserver/meta/records.h"
 

@@ -67,6 +67,10 @@ kj::Maybe<ClusterRecord> Store::cluster() {
   return nullptr;
 }
 
+bool Store::isFinalized() {
+  return dfs::isFinalized(cluster().orDefault(ClusterRecord()).format());
+}
+
 bool Store::supports(Feature feature) {
   return dfs::supports(cluster().orDefault(ClusterRecord()).format(), feature);
 }

@@ -12,9 +12,9 @@
 //   5. Every write keeps directory totals (usage.h) and snapshots (preimages.h) right.
 
 #include "common/base/kv.h"
-#include "common/cluster/versions.h"
 #include "common/posix/acl.h"
 #include "common/posix/xattr.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/keys.h"
 #include "nameserver/meta/record_cache.h"
 #include "nameserver/meta/records.h"
@@ -66,6 +66,7 @@ class Store {
   // --- the few single records; zeros in an empty store ---
   kj::Maybe<ClusterRecord> cluster();
   bool supports(Feature feature);
+  bool isFinalized();
   AppliedRecord applied() { return read<AppliedRecord>(Table::META, key(MetaKey::APPLIED)); }
   CountsRecord counts() { return read<CountsRecord>(Table::META, key(MetaKey::COUNTS)); }
   NextRecord next() { return read<NextRecord>(Table::META, key(MetaKey::NEXT)); }

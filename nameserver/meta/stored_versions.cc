@@ -1,6 +1,6 @@
 #include "nameserver/meta/stored_versions.h"
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/record_bytes.h"
 
 namespace dfs::meta {

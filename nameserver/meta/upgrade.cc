@@ -37,7 +37,7 @@
 
 #include "nameserver/meta/upgrade.h"
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/quotas/usage.h"
 #include "nameserver/meta/stored_versions.h"
 

@@ -8,7 +8,8 @@
 namespace dfs::meta {
 
 void upgrade(Store& store);
-// At each start. What an older program has left gets today's form. Throws a sentence, having changed nothing, if a newer one has used it.
+// Runs at each start, and converts format 1 to 2. Later formats rise by a command in the log.
+// Throws a message, having changed nothing, if a newer program has used the store.
 
 Errno applyRaiseFormat(Store& store, uint32_t format);
 // Throws for a format that this program does not know (X6).

@@ -28,11 +28,10 @@ status::ClusterLoad SessionReports::load() {
     auto rates = live.load.rates(now());
     rates.machine = live.machineName;
     rates.what = live.what;
-    rates.obeysLimits = live.obeysLimits || live.callback == nullptr;  // unknown until it attaches
     double weight = rates.calls;
     for (auto& one : rates.programs)
       weight += one.operations + (one.bytesRead + one.bytesWritten) / kBytesPerOperation;
-    if (weight > 0 || !rates.counts || !rates.obeysLimits) byWeight.emplace(weight, kj::mv(rates));
+    if (weight > 0) byWeight.emplace(weight, kj::mv(rates));
   }
   dfs::status::ClusterLoad load;
   std::map<std::string, size_t> perMachine;

@@ -64,12 +64,6 @@ class RestrictedSession final : public schema::Session::Server {
       dfs::toWire(fromWire(context.getParams().getSharesUsed()), request.initSharesUsed());
     return calls_.pass(context, kj::mv(request));
   }
-  kj::Promise<void> granted(GrantedContext context) override {
-    auto request = inner_.grantedRequest();
-    request.setIno(context.getParams().getIno());
-    request.setSequence(context.getParams().getSequence());
-    return calls_.pass(context, kj::mv(request));
-  }
   kj::Promise<void> release(ReleaseContext context) override {
     auto request = inner_.releaseRequest();
     request.setLeases(context.getParams().getLeases());
@@ -266,7 +260,6 @@ class RestrictedSession final : public schema::Session::Server {
     auto request = inner_.applyRequest();
     request.setCommand(command);
     request.setForgot(params.getForgot());
-    request.setGranted(params.getGranted());
     request.setOwn(params.getOwn());
     confinement.rewrite(request.getCommand());
     return calls_.change(context, kj::mv(request),
@@ -500,9 +493,6 @@ class RestrictedSession final : public schema::Session::Server {
                         [directory](Confinement& c) { return c.see(directory); });
   }
   kj::Promise<void> setPolicy(SetPolicyContext context) override { return calls_.forbid(context); }
-  kj::Promise<void> metadataFormat(MetadataFormatContext context) override {
-    return calls_.forbid(context);
-  }
 
   // --- the change feed. ChangeService leaves out what lies outside. ---
 

@@ -32,8 +32,7 @@ struct Sessions::WeakRef final : public kj::Refcounted {
 };
 
 Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, ChangeLog& changes,
-                   Cluster& cluster, BlockSurveys& surveys, uint64_t predecessorMs,
-                   FormatUpgrade upgrade)
+                   Cluster& cluster, BlockSurveys& surveys, uint64_t predecessorMs)
     : clock_(env.clock),
       replicator_(replicator),
       cluster_(cluster),
@@ -44,7 +43,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, ChangeLog
       grace_(clock_, queries, cluster, table_),
       holders_(env, queries, replicator, stamper_, table_),
       pins_(table_),
-      treeRequests_(queries, replicator, kj::mv(upgrade)),
+      treeRequests_(queries, replicator),
       leases_(env, queries, table_, grace_, holders_, tasks_),
       caches_(env, queries, table_, leases_.table()),
       barrier_(env, queries, replicator, stamper_, leases_.table(), tasks_),
@@ -67,8 +66,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, ChangeLog
       tails_(env, queries, replicator, cluster, cluster, table_, leases_.table()),
       reaper_(env, queries, replicator, cluster, stamper_, table_, grace_, pins_, leases_),
       freeSpace_(env, queries, replicator, cluster, grace_, quotas_, tails_, reaper_, oldData_),
-      lifecycle_(clock_, queries, replicator, cluster, stamper_, table_, holders_, leases_,
-                 caches_),
+      lifecycle_(clock_, queries, replicator, cluster, stamper_, table_, leases_, caches_),
       recovery_(clock_, queries, replicator, table_, grace_, pins_, leases_, locks_),
       storage_(clock_, queries, replicator, cluster, stamper_, table_, grace_, leases_),
       grants_(queries, stamper_, table_, leases_, caches_, barrier_, quotaAdmission_),
@@ -203,7 +201,6 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE(listxattr, Listxattr, reads_)
   DFS_ROUTE(rows, Rows, blockMaps_)
   DFS_ROUTE(acquire, Acquire, blockMaps_)
-  DFS_ROUTE(granted, Granted, leases_)
   DFS_ROUTE(release, Release, leases_)
   DFS_ROUTE(releasing, Releasing, leases_)
   DFS_ROUTE(apply, Apply, commands_)
@@ -249,7 +246,6 @@ class Sessions::SessionRouter final : public schema::Session::Server {
   DFS_ROUTE_CONFIRMED(setPolicy, SetPolicy, policies_)
   DFS_ROUTE_CONFIRMED(checkFile, CheckFile, integrity_)
   DFS_ROUTE_CONFIRMED(suspectsLoss, SuspectsLoss, integrity_)
-  DFS_ROUTE_CONFIRMED(metadataFormat, MetadataFormat, treeRequests_)
 #undef DFS_ROUTE
 #undef DFS_ROUTE_CONFIRMED
 

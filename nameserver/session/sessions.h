@@ -32,7 +32,7 @@ namespace dfs {
 class Sessions final : private kj::TaskSet::ErrorHandler {
  public:
   Sessions(Env& env, Queries& queries, Replicator& replicator, ChangeLog& changes, Cluster& cluster,
-           BlockSurveys& surveys, uint64_t predecessorMs = 0, FormatUpgrade upgrade = {});
+           BlockSurveys& surveys, uint64_t predecessorMs = 0);
   // predecessorMs: bootMs; no earlier leader has extended a right that began later (S10). 0: it may have just now.
   ~Sessions() noexcept(false);
   KJ_DISALLOW_COPY(Sessions);

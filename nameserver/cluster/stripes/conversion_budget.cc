@@ -48,14 +48,6 @@ int64_t ConversionBudget::pendingOn(NodeId store) const {
 std::string ConversionBudget::redundancyObstacle(const ChainInfo& chain,
                                                  const BlockConversion& conversion) {
   if (!conversion.to) return "";
-  // Older stores would pass through replicas, or leave the first code's seals at a write (Z9).
-  auto isOlder = [this](const auto& m) {
-    const auto* store = registry_.find(m.node);
-    return store != nullptr && store->registration != 0 && !store->comparesLate;
-  };
-  auto hasOlder = [&](const auto& group) { return std::ranges::any_of(group.members, isOlder); };
-  if (conversion.from && (hasOlder(chain) || std::ranges::any_of(chain.stripes, hasOlder)))
-    return "some stores run an older release: upgrade them";
   const auto* stripe = chain.stripe(conversion.to);
   auto& now = picture();
   if (stripe == nullptr || !now.spread.hasZones()) return "";

@@ -98,16 +98,10 @@ Task<void> StripeDriver::admit(const Arrivals& arrivals) {
 }
 
 Task<void> StripeDriver::write(Edits edits) {
-  auto err = Errno::OK;
-  if (!supports(c_.view.format, Feature::COLD_DATA)) {
-    // Fragments prove that the cluster had this format before its metadata was restored.
-    KJ_LOG(WARNING, "stores have cold data, so the metadata gets the format for it again");
-    err = co_await c_.raiseFormat(firstFormatWith(Feature::COLD_DATA));
-  }
   std::vector<ChainInfo> chains;
   chains.reserve(edits.size());
   for (auto& entry : edits) chains.push_back(kj::mv(entry.second));
-  if (err == Errno::OK) err = co_await c_.putChains(kj::mv(chains));
+  auto err = co_await c_.putChains(kj::mv(chains));
   KJ_REQUIRE(err == Errno::OK, "stores with fragments could not be listed", nameOf(err));
 }
 

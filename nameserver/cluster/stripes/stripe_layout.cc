@@ -61,18 +61,6 @@ bool hasZonesInService(const View& view, const Spread& spread, const StoreSummar
   return places >= code.width();
 }
 
-std::string olderStoreObstacle(const View& view, const StoreSummaries& stores, bool anyStripe) {
-  for (auto& [id, node] : view.nodes) {
-    auto& store = stores.at(id);
-    if (store.fragments != nullptr) continue;
-    if (store.alive) return node.name + " runs an older dfs-storaged: upgrade it";
-    // The first stripe would lock it out, perhaps with the last replica of something.
-    if (!anyStripe && node.role.duty != Duty::SUPERSEDED)
-      return node.name + " is down, and may run an older dfs-storaged: start it, or remove it";
-  }
-  return "";
-}
-
 }  // namespace
 
 StripeLayout::StripeLayout(const View& view, const Spread& spread, ErasureCode code) {
@@ -123,7 +111,7 @@ std::string stripeObstacle(const View& view, const Spread& spread, const StoreSu
   if (inService >= code.width() && !hasZonesInService(view, spread, stores, layout, code))
     return "too few zones are in service to keep its fragments apart: start the stores that are "
            "down";
-  if (inService >= code.width()) return olderStoreObstacle(view, stores, !inUse.empty());
+  if (inService >= code.width()) return "";
   std::string needed = isPlain ? "hdd stores" : "stores";
   needed = layout.isSingleHost ? std::to_string(code.width()) + " " + needed
                                : needed + " on " + counted(code.width(), "host", "hosts");

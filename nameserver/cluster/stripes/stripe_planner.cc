@@ -183,7 +183,6 @@ class StripePlanner {
     if (isNew) {
       work_ += view_.nodes.size();
       known->second =
-          supports(view_.format, Feature::COLD_DATA) &&
           stripeObstacle(view_, stores_.spread(), summaries_, plan_.survey.codes, code).empty();
     }
     return known->second &&

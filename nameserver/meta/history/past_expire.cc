@@ -3,9 +3,9 @@
 // Each rule has a queue of entries by age. So a change of its days holds for all of them at once, and the oldest entry of all is at the
 // head of one of few queues. Short-lived entries wait in a second queue of their rule until the grace period ends (P2).
 
-#include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/ancestors.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/history/age_clock.h"
 #include "nameserver/meta/history/history_usage.h"
 #include "nameserver/meta/history/past_thin.h"

@@ -1,7 +1,7 @@
 // What goes into the past, and the rules that say so (P1, P2).
 
-#include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/history/history_gaps.h"
 #include "nameserver/meta/history/past_thin.h"
 #include "nameserver/meta/history/permission_saving.h"

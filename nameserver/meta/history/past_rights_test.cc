@@ -1,6 +1,6 @@
 // The permission rule for old data, and the permissions that are saved for it (P5, P7).
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/snapshots/snapshot_queries.h"
 #include "tests/sim/world/world.h"
 #include "tests/support/nameserver/test_past_world.h"

@@ -1,7 +1,7 @@
 // The past in the state machine: what is kept, what it reads as, who sees it, and how it goes.
 
-#include "common/cluster/versions.h"
 #include "nameserver/meta/ancestors.h"
+#include "nameserver/meta/features.h"
 #include "tests/support/nameserver/test_past_world.h"
 
 #include <random>

@@ -1,6 +1,6 @@
 #include "nameserver/meta/history/permission_saving.h"
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/history/past_lineage.h"
 #include "nameserver/meta/history/permission_sources.h"
 #include "nameserver/meta/operations.h"

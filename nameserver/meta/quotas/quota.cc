@@ -1,8 +1,8 @@
 #include "nameserver/meta/quotas/quota.h"
 
 #include "common/base/limits.h"
-#include "common/cluster/versions.h"
 #include "nameserver/meta/ancestors.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/snapshots/offsite_table.h"
 
 namespace dfs::meta {

@@ -1,6 +1,6 @@
 #include "nameserver/meta/quotas/usage.h"
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/history/past.h"
 #include "nameserver/meta/record_bytes.h"
 

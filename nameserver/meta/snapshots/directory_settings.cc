@@ -1,7 +1,7 @@
 #include "nameserver/meta/snapshots/directory_settings.h"
 
 #include "common/base/limits.h"
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/history/enforced_rules.h"
 #include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/quotas/quota_records.h"

@@ -1,8 +1,8 @@
 // Changing mirrors and backup jobs, and refusing what would change a sealed tree.
 
 #include "common/base/limits.h"
-#include "common/cluster/versions.h"
 #include "common/posix/command_traits.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/snapshots/offsite_table.h"
 #include "nameserver/meta/snapshots/snapshot_table.h"

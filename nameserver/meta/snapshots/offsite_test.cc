@@ -1,6 +1,6 @@
 // Mirrors, backup jobs and snapshot differences in the state machine.
 
-#include "common/cluster/versions.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/quotas/quota.h"
 #include "nameserver/meta/snapshots/offsite_table.h"
 #include "tests/support/nameserver/test_world.h"

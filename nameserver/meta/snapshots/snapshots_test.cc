@@ -1,7 +1,7 @@
 // Totals, quotas and snapshots in the state machine.
 
-#include "common/cluster/versions.h"
 #include "nameserver/meta/block_uses.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/quotas/quota.h"
 #include "nameserver/meta/snapshots/snapshot_queries.h"
 #include "tests/sim/world/world.h"

@@ -4,7 +4,6 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kLoadOutdatedMs = 5'000;
-constexpr uint64_t kRenewalsUntilReport = 5;  // then a client that has sent none never will
 
 double perSecond(uint64_t count, uint64_t ms) {
   return static_cast<double>(count) * 1000 / static_cast<double>(ms);
@@ -26,7 +25,6 @@ void SessionLoad::renewed(uint64_t nowMs, std::optional<LoadReport> report) {
 
 status::ClientRates SessionLoad::rates(uint64_t nowMs) const {
   status::ClientRates rates;
-  rates.counts = report_ || renewals_ < kRenewalsUntilReport;
   if (nowMs < windowBeganMs_ + kLoadOutdatedMs) rates.calls = callsPerSec_;
   if (!report_ || nowMs >= reportMs_ + kLoadOutdatedMs) return rates;
   for (auto& [uid, name, counts] : report_->programs) {

@@ -30,9 +30,6 @@ Holders::Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& st
     auto& record = records_[keyOf(holder)] = {holder.session, env.clock.bootMs()};
     record.writes = !holder.lock;  // the log does not say
   }
-  for (auto& holder : inherited()) {
-    if (holder.lock && !holder.ino) sessions.find(holder.session)->followsLeader = false;
-  }
 }
 
 std::vector<Holder> Holders::inherited() {
@@ -55,21 +52,12 @@ void Holders::activateInGroup() {
   std::vector<Holder> all;
   for (auto source : sources_) source->listHolders(all);
   for (auto& holder : all) holder.lock ? note(holder) : noteWriter(holder);
-  for (auto& [id, session] : sessions_.all()) noteAttached(session);
   queued_.wake();
 }
 
 bool Holders::holds(const Holder& holder) {
-  if (holder.lock && !holder.ino) {
-    auto session = sessions_.find(holder.session);
-    return session != nullptr && !session->followsLeader;
-  }
   return std::any_of(sources_.begin(), sources_.end(),
                      [&holder](Source* source) { return source->holds(holder); });
-}
-
-void Holders::noteAttached(const LiveSession& session) {
-  if (!session.followsLeader) note({InodeId(), session.id, true});
 }
 
 bool Holders::wouldLog(const Holder& holder) const {

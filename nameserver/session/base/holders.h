@@ -42,8 +42,6 @@ class Holders {
 
   void note(const Holder& holder);
   bool wouldLog(const Holder& holder) const;  // note() would propose an entry
-  void noteAttached(const LiveSession& session);
-  // A client that does not follow the leader is recorded as a lock on inode 0.
   void noteCreated(InodeId ino);          // after a create that may have recorded its holder itself
   void noteWriter(const Holder& lease);   // as note(), and it may write
   bool mayHaveWriter(InodeId ino) const;  // since its data version was stored
@@ -51,7 +49,7 @@ class Holders {
   void setVersionSource(std::function<uint64_t(InodeId)> count) { versionOf_ = kj::mv(count); }
   void noteSuspension(InodeId ino, SessionId session, bool begins);
   // Logs that the session has writes to replay, or has none any more (G17). A single name server
-  // logs this too. REQUIRES: the format has SAFETY_RECORDS.
+  // logs this too. REQUIRES: the upgrade is finalized.
   bool pending(SessionId session) const { return awaited_.contains(session); }
   Task<void> committed(SessionId session);  // all that was noted of it so far
 

@@ -11,7 +11,6 @@ namespace dfs {
 namespace {
 
 constexpr uint64_t kSessionTickMs = 250;
-constexpr uint64_t kRecoveryGraceMs = 30'000;
 
 }  // namespace
 
@@ -60,11 +59,6 @@ size_t SessionTable::countOf(const MachineId& machine) const {
   auto count = starting_.count(machine);
   for (auto& [id, session] : sessions_) count += session.machine == machine;
   return count;
-}
-
-bool SessionTable::recoversUnreserved(const LiveSession& session) const {
-  return !session.reservesQuota && session.recoveringMs != 0 &&
-         now() < session.recoveringMs + kRecoveryGraceMs;
 }
 
 // --- connections ---
@@ -155,8 +149,7 @@ bool SessionTable::timedOut(uint64_t sinceMs) const {
 }
 
 bool SessionTable::isUnresponsive(const LiveSession& session) const {
-  bool searchesLeader = !session.followsLeader && session.attach == 0;  // S9
-  return timedOut(session.heardMs + (searchesLeader ? kSessionPeriodMs : 0));
+  return timedOut(session.heardMs);
 }
 
 // --- a client's right to its cache ---

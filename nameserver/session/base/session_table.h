@@ -39,13 +39,7 @@ struct LiveSession {
   std::optional<Restrictions> restrictions;  // of that machine
 
   // As agreed in NameServer.attach.
-  bool followsLeader = true;
   bool isCommand = false;
-  bool reservesQuota = false;
-  bool chargesHoles = false;
-  bool obeysLimits = false;
-  bool knowsPolicies = false;
-  bool takesEarlyRecalls = false;
   std::string programVersion;
   uint32_t recoveries = 0;
   bool delaysNames = false;
@@ -68,7 +62,6 @@ struct LiveSession {
   uint64_t heardMs = 0;
   uint64_t cacheRightEndsMs = 0;  // until then it may answer from its cache (M2)
   Signal cacheRightGivenUp;
-  uint64_t recoveringMs = 0;  // when it last showed that it repeats evicted work (S8)
   ChainId stalledChain;       // as in Session.renew
 
   bool ending = false;
@@ -101,8 +94,6 @@ class SessionTable {
   LiveSession& current(CallOrigin caller);         // throws DISCONNECTED (invariant 2)
   size_t countOf(const MachineId& machine) const;  // including those that are starting
   uint64_t endedCount() const { return endedCount_; }
-  bool recoversUnreserved(const LiveSession& session) const;
-  // It predates quotas and repeats acknowledged work, which they must not refuse (Q5).
 
   // --- connections
   Task<Errno> start(SessionId id, std::string host, std::string what, MachineId machine);

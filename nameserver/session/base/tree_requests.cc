@@ -12,23 +12,6 @@ bool TreeRequests::isAdministrator(const TreeClient& client, schema::Credentials
          (user.getUid() == 0 || user.getUid() == queries_.getattr(kRootInode)->uid);
 }
 
-bool TreeRequests::supports(Feature feature) {
-  return queries_.store().supports(feature);
-}
-
-Task<Errno> TreeRequests::require(Feature feature, bool mayRaise) {
-  if (!supports(feature) && mayRaise && upgrade_) co_await upgrade_(feature);
-  co_return supports(feature) ? Errno::OK : Errno::NOT_SUP;
-}
-
-Task<Errno> TreeRequests::serve(TreeClient client,
-                                schema::Session::MetadataFormatParams::Reader params,
-                                schema::Session::MetadataFormatResults::Builder results) {
-  if (!isAdministrator(client, params.getCredentials())) co_return Errno::PERM;
-  results.setFormat(queries_.store().cluster().orDefault(meta::ClusterRecord()).format());
-  co_return Errno::OK;
-}
-
 Errno TreeRequests::checkDirectory(InodeId ino) {
   return queries_.readdir(ino, 0, 0).err();
 }

@@ -95,9 +95,7 @@ Task<Errno> BlockMaps::grantLease(CallOrigin caller, Rpc::AcquireParams::Reader 
 
 Errno BlockMaps::checkSeal(CallOrigin caller, InodeId ino, bool relocates) {
   if (!queries_.isSealedFor(ino, caller.session)) return Errno::OK;
-  if (!relocates || leases_.confinementOf(caller.session) ||
-      !queries_.store().supports(Feature::STORAGE_CLASSES))
-    return Errno::RO_FS;
+  if (!relocates || leases_.confinementOf(caller.session)) return Errno::RO_FS;
   return queries_.isClosedTo(ino, caller.session) ? Errno::BUSY : Errno::OK;
 }
 

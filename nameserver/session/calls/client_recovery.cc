@@ -86,7 +86,7 @@ Task<Errno> ClientRecovery::lastUse(CallOrigin caller, Rpc::LastUseParams::Reade
                                     Rpc::LastUseResults::Builder results) {
   co_await grace_.admit(caller);
   co_await replicator_.confirm();
-  sessions_.current(caller).recoveringMs = clock_.bootMs();
+  sessions_.current(caller);
   std::set<SessionId> predecessors;
   for (auto id : params.getSessions()) predecessors.insert(SessionId(id));
 

@@ -221,11 +221,8 @@ Task<Errno> HistoryService::setRule(CallOrigin caller, schema::Credentials::Read
                                     schema::SetKeeping::Reader wanted) {
   bool isAdministrator =
       requests_.isAdministrator({caller.session, sessions_.current(caller).restrictions}, user);
-  if (wanted.getEnforcement() == schema::SetKeeping::Enforcement::ON) {
-    if (!isAdministrator) co_return Errno::PERM;
-    auto err = co_await requests_.require(Feature::ENFORCED_RETENTION, true);
-    if (err != Errno::OK) co_return err;
-  }
+  if (wanted.getEnforcement() == schema::SetKeeping::Enforcement::ON && !isAdministrator)
+    co_return Errno::PERM;
   auto command = stamper_.own();
   auto root = command->getRoot<schema::Command>();
   auto set = root.getDo().initSetKeeping();
@@ -235,7 +232,6 @@ Task<Errno> HistoryService::setRule(CallOrigin caller, schema::Credentials::Read
   set.setInherit(wanted.getInherit());
   set.setEnforcement(wanted.getEnforcement());
   set.setAdmin(isAdministrator);
-  // An older version could not read this command in its log, so it is logged only if it has an effect.
   auto changes = historyFor(caller).wouldChange(user, set.asReader());
   if (!changes.ok() || !*changes) co_return changes.err();
   root.setCredentials(user);

@@ -40,22 +40,12 @@ bool LeaseGrants::mayGrantUnasked(SessionId id, const InodeAttr& attr) {
   if (queries_.isSealedFor(attr.ino, id)) return false;
   auto confinement = confinementOf(id);
   if (confinement && !confinement->mayHold(attr.ino)) return false;
-  auto session = sessions_.find(id);
-  if (!isFile && (session == nullptr || !session->knowsPolicies)) {
-    if (auto store = queries_.store(); !meta::policyOf(store, attr.ino).isDefault()) return false;
-  }
-  if (session != nullptr && session->reservesQuota) return !lacksReservations(id, attr.ino);
-  return isFile ? !quotas_.needsReservations(attr.ino, session != nullptr && session->restrictions)
-                : !quotas_.quotaOf(attr.ino);
+  return !lacksReservations(id, attr.ino);
 }
 
 bool LeaseGrants::lacksReservations(SessionId id, InodeId file) {
   auto session = sessions_.find(id);
-  if (session == nullptr || sessions_.recoversUnreserved(*session)) return false;
-  if ((session->restrictions || !session->chargesHoles) && quotas_.forbidsFilling(file))
-    return true;
-  return !session->reservesQuota &&
-         quotas_.needsReservations(file, session->restrictions.has_value());
+  return session != nullptr && session->restrictions && quotas_.forbidsFilling(file);
 }
 
 void LeaseGrants::describeWithoutQuota(const InodeAttr& attr, schema::Attr::Builder to) {

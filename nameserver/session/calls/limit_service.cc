@@ -23,22 +23,14 @@ Task<Errno> LimitService::serve(TreeClient client, Rpc::LoadLimitsParams::Reader
                                 Rpc::LoadLimitsResults::Builder results) {
   if (!requests_.isAdministrator(client, params.getCredentials())) co_return Errno::PERM;
   std::set<std::string_view> machines;
-  std::vector<const LiveSession*> older;
   for (auto& [id, live] : sessions_.all()) {
-    if (live.callback == nullptr) continue;
-    machines.insert(live.machineName);
-    if (!live.obeysLimits && older.size() < TreeRequests::kListedPerCall) older.push_back(&live);
+    if (live.callback != nullptr) machines.insert(live.machineName);
   }
   auto limits = inForce();
   auto entries = results.initEntries(limits.size());
   for (unsigned i = 0; i < entries.size(); ++i) {
     toWire(limits[i], entries[i].initLimit());
     entries[i].setHasClients(limits[i].machine.empty() || machines.contains(limits[i].machine));
-  }
-  auto clients = results.initOlderClients(older.size());
-  for (unsigned i = 0; i < clients.size(); ++i) {
-    clients[i].setMachine(older[i]->machineName.c_str());
-    clients[i].setWhat(older[i]->what.c_str());
   }
   toWire(stamper_.now(), results.initNow());
   co_return Errno::OK;
@@ -49,8 +41,6 @@ Task<Errno> LimitService::serve(TreeClient client, Rpc::SetLoadLimitParams::Read
   if (!requests_.isAdministrator(client, params.getCredentials())) co_return Errno::PERM;
   auto limit = fromWire(params.getLimit());
   if (!limit.isValid()) co_return Errno::INVAL;
-  auto err = co_await requests_.require(Feature::LOAD_LIMITS, limit.hasRates());
-  if (err != Errno::OK) co_return err;
   // Rounded up, so that it lasts at least as long as was asked.
   limit.untilSec = params.getForSec() == 0 ? 0 : stamper_.now().sec + 1 + params.getForSec();
   auto command = stamper_.own();

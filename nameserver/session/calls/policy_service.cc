@@ -150,14 +150,9 @@ Task<Errno> PolicyService::serve(TreeClient client, Rpc::SetPolicyParams::Reader
   auto store = queries_.store();
   auto cold = wantedCold(store, wanted);
   if ((policy && !policy->isValid()) || !cold.isValid()) co_return Errno::INVAL;
-  if (requests_.supports(Feature::STORAGE_CLASSES) && policy == meta::ownPolicy(store, directory) &&
-      cold == meta::coldRuleIn(store, directory))
+  if (policy == meta::ownPolicy(store, directory) && cold == meta::coldRuleIn(store, directory))
     co_return Errno::OK;
-  // Before the format rises, which cannot be undone.
   if (policy && !canMeet(directory, *policy, cold)) co_return Errno::RANGE;
-  auto err = co_await requests_.require(cold ? Feature::COLD_DATA : Feature::STORAGE_CLASSES,
-                                        policy.has_value());
-  if (err != Errno::OK) co_return err;
 
   auto command = stamper_.own();
   auto set = command->getRoot<schema::Command>().getDo().initSetPolicy();
@@ -254,8 +249,7 @@ void PolicyService::addHealth(std::vector<HealthSentence>& all) {
                                ? "they survive fewer failures than their directory promises"
                                : "they have enough replicas, but may be slower or take more space",
                  .doing = "existing data does not move by itself",
-                 .advice = "run `dfs policy apply DIR` on a mount, and upgrade older mounts that "
-                           "write there",
+                 .advice = "run `dfs policy apply DIR` on a mount",
                  .sinceMs = 0,
                  .notice = !isWeak});
   all.back().hide(names);

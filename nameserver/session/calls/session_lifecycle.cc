@@ -3,6 +3,8 @@
 #include "common/cluster/versions.h"
 #include "nameserver/session/leases/confinement.h"
 
+#include <format>
+
 namespace dfs {
 namespace {
 
@@ -11,6 +13,20 @@ constexpr size_t kTextBytesMax = 256;
 bool belongsTo(const LiveSession& session, const RpcCaller& peer) {
   if (peer.access == Access::UNCHECKED) return true;
   return session.machine ? session.machine == peer.machine : peer.access != Access::RESTRICTED;
+}
+
+std::string refusalOfVersion(schema::NameServer::AttachParams::Reader params) {
+  if (auto version = versionOr1(params.getVersion()); version > kSessionVersion) {
+    return tooNew("what this client says to a name server", version, kSessionVersion,
+                  "install the newer dfs-nameserver first")
+        .cStr();
+  }
+  if (params.getRelease() != 0 || (params.getTakesEarlyRecalls() && params.getTakesAccessTimes()))
+    return "";
+  return std::format(
+      "this program is older than {}: stop or unmount it, install the new version, and start it "
+      "again",
+      kPreviousRelease);
 }
 
 }  // namespace
@@ -51,7 +67,6 @@ Task<Outcome<SessionLifecycle::Attached>> SessionLifecycle::attach(uint64_t conn
   session->address = peer.address;
   session->machineName = peer.name.empty() ? session->host : peer.name;
   session->auditName = peer.machine ? peer.text() : peer.text() + " on " + session->host;
-  if (isNew && params.getHeard().getIndex() != 0) session->recoveringMs = clock_.bootMs();
   negotiate(*session, params);
   if (!isNew) session->reclaimed = kj::heap<Gate>();
   results.setClaimsWanted(!isNew);
@@ -67,10 +82,7 @@ Errno SessionLifecycle::checkAttach(const RpcCaller& peer, AttachParams params,
   if (!id || params.getHost().size() > kTextBytesMax || params.getWhat().size() > kTextBytesMax)
     return Errno::INVAL;
   if (!replicator_.leading()) return Errno::NOT_LEADER;
-  auto version = versionOr1(params.getVersion());
-  if (version > kSessionVersion) {
-    auto why = tooNew("what this client says to a name server", version, kSessionVersion,
-                      "install the newer dfs-nameserver first");
+  if (auto why = refusalOfVersion(params); !why.empty()) {
     KJ_LOG(WARNING, "a client is refused", params.getHost(), why);
     results.setWhy(why);
     return Errno::REFUSED;
@@ -93,24 +105,15 @@ Errno SessionLifecycle::checkAttach(const RpcCaller& peer, AttachParams params,
 void SessionLifecycle::negotiate(LiveSession& session, AttachParams params) {
   session.delaysNames = delaysNames(params.getNames());
   auto confinement = leases_.confinementOf(session.id);
-  session.takesOrdered =
-      !confinement || (params.getPredictsRestrictions() && confinement->mayWriteBehind());
+  session.takesOrdered = !confinement || confinement->mayWriteBehind();
   session.ownsDirectories =
       session.delaysNames && params.getOwnsDirectories() && session.takesOrdered;
-  session.followsLeader = params.getFollowsLeader();
   session.isCommand = params.getIsCommand();
-  session.reservesQuota = params.getReservesQuota();
-  session.chargesHoles = params.getChargesHoles();
-  session.obeysLimits = params.getObeysLimits();
-  session.knowsPolicies = params.getKnowsPolicies();
-  session.takesEarlyRecalls = params.getTakesEarlyRecalls();
   session.programVersion =
       std::string_view(params.getProgramVersion().cStr()).substr(0, kTextBytesMax);
   session.recoveries = params.getRecoveries();
-  holders_.noteAttached(session);
-  Watches::Abilities abilities{params.getDropsNames(), params.getTakesAccessTimes(),
-                               confinement ? 0 : params.getCachedMax()};
-  caches_.watches().attached(session.id, params.getRemembers(), abilities);
+  caches_.watches().attached(session.id, params.getRemembers(),
+                             confinement ? 0 : params.getCachedMax());
 }
 
 bool SessionLifecycle::delaysNames(schema::Names wanted) {
@@ -128,14 +131,15 @@ void SessionLifecycle::describe(const LiveSession& session, AttachResults result
   toWire(stamper_.now(), results.initNow());
   results.setVersion(kSessionVersion);
   toWire(cluster_.moment(), results.initMoment());
-  results.setTakesGranted(true);
   results.setDelaysNames(session.delaysNames);
   results.setTakesOrdered(session.takesOrdered);
-  results.setSendsEarlyRecalls(session.takesEarlyRecalls);
-  results.setOrdersLinks(!session.restrictions &&
-                         queries_.store().supports(Feature::ORDERED_LINKS));
-  results.setCommitsAccess(queries_.store().supports(Feature::ACCESS_IN_COMMITS));
+  results.setOrdersLinks(!session.restrictions);
   results.setPublishesMany(!session.restrictions);
+  results.setRelease(kRelease);
+  // Only clients of release 0.12.0 read these.
+  results.setTakesGranted(true);
+  results.setSendsEarlyRecalls(true);
+  results.setCommitsAccess(true);
 }
 
 Task<Errno> SessionLifecycle::renew(CallOrigin caller, Rpc::RenewParams::Reader params,

@@ -3,7 +3,6 @@
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 
-#include "nameserver/session/base/holders.h"
 #include "nameserver/session/leases/client_caches.h"
 #include "nameserver/session/leases/lease_service.h"
 
@@ -21,14 +20,13 @@ class SessionLifecycle {
 
   SessionLifecycle(Clock& clock, Queries& queries, Replicator& replicator,
                    RollbackDetector& cluster, Stamper& stamper, SessionTable& sessions,
-                   Holders& holders, LeaseService& leases, ClientCaches& caches)
+                   LeaseService& leases, ClientCaches& caches)
       : clock_(clock),
         queries_(queries),
         replicator_(replicator),
         cluster_(cluster),
         stamper_(stamper),
         sessions_(sessions),
-        holders_(holders),
         leases_(leases),
         caches_(caches) {}
   KJ_DISALLOW_COPY(SessionLifecycle);
@@ -55,7 +53,6 @@ class SessionLifecycle {
   RollbackDetector& cluster_;
   Stamper& stamper_;
   SessionTable& sessions_;
-  Holders& holders_;
   LeaseService& leases_;
   ClientCaches& caches_;
 };

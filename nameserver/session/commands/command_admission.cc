@@ -25,7 +25,7 @@ bool mayAddPreimages(Queries& queries, schema::Command::Reader command) {
 
 Task<Errno> CommandAdmission::prepare(CallOrigin caller, schema::Command::Reader command,
                                       PendingCommand& pending) {
-  // D5. Only an older mount replays these.
+  // The queued removals and renames of an ended session are never replayed (D5).
   bool takesName = command.getDo().isUnlink() || command.getDo().isRename();
   if (takesName && command.getCredentials().getAcknowledged()) co_return Errno::CHANGED;
   if (command.getDo().isClone()) {
@@ -83,14 +83,13 @@ Task<Errno> CommandAdmission::acquireAtBorders(CallOrigin caller, schema::Comman
     if (hasQuotas) refusal = co_await awaitQuotas(caller.session, command);
     if (refusal != Errno::OK) co_return refusal;
     co_await acquireNeeds(caller.session, command, pending);
-    bool isAcknowledged = sessions_.recoversUnreserved(sessions_.current(caller));
-    auto moved = movedAcrossPolicies(queries_, command, isAcknowledged);
+    auto moved = movedAcrossPolicies(queries_, command);
     if (hasQuotas) std::ranges::copy(quotas_.crossing(command), std::back_inserter(moved));
     std::erase_if(moved, [&pending](InodeId ino) { return pending.closures.contains(ino); });
     if (moved.empty()) co_return Errno::OK;
     pending.holds.clear();
     bool drained = co_await barrier_.drain(moved[0], pending.closures, kCrossingDrainMs);
-    if (!drained) co_return sessions_.current(caller).reservesQuota ? Errno::AGAIN : Errno::X_DEV;
+    if (!drained) co_return Errno::AGAIN;
   }
 }
 
@@ -118,10 +117,7 @@ Errno CommandAdmission::check(CallOrigin caller, schema::Command::Reader command
   for (auto ino : pending.needs.held) stale |= leases_.table().holder(ino) != session.id;
   for (auto ino : pending.needs.free) stale |= pins_.isStaleFor(caller, ino);
   if (stale) return Errno::STALE;
-  pending.recovered =
-      sessions_.recoversUnreserved(session) &&
-      (!session.restrictions || command.getDo().isCreate() || command.getDo().isLink());
-  bool isExempt = QuotaAdmission::isExempt(command) || pending.recovered;
+  bool isExempt = QuotaAdmission::isExempt(command);
   if (!isExempt && replicator_.status().full && mayAddPreimages(queries_, command))
     return Errno::NO_SPACE;  // F1
   auto confinement = leases_.confinementOf(session.id);

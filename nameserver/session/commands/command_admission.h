@@ -15,8 +15,7 @@ namespace dfs {
 
 struct PendingCommand {
   // What one command holds on its way through the pipeline.
-  Needs needs;             // until it is admitted
-  bool recovered = false;  // it may be acknowledged work, which clients before quotas do not mark
+  Needs needs;  // until it is admitted
   OutcomeMessage outcome;
   // Until the reply is built:
   std::map<InodeId, kj::Own<LeaseTable::Hold>> holds;

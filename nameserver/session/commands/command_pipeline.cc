@@ -6,9 +6,6 @@ Task<Errno> CommandPipeline::apply(CallOrigin caller, Rpc::ApplyParams::Reader p
                                    Rpc::ApplyResults::Builder results) {
   auto id = caller.session;
   auto command = params.getCommand();
-  for (auto one : params.getGranted()) {
-    leases_.table().acknowledged(InodeId(one.getIno()), id, one.getSequence());
-  }
   auto refusal = checkClientCommand(command, id);
   if (refusal != Errno::OK) co_return refusal;
   co_await grace_.admit(caller);

@@ -55,8 +55,6 @@ kj::Promise<kj::Own<PendingCommand>> CommandProposer::propose(SessionId id,
                                                               Durable when,
                                                               kj::Own<PendingCommand> pending) {
   auto stamped = stamper_.stamp(command, holders_.active());
-  if (pending->recovered)
-    stamped->getRoot<schema::Command>().getCredentials().setAcknowledged(true);
   auto pair = kj::newPromiseAndFulfiller<kj::Own<PendingCommand>>();
   tasks_.add(run(id, kj::mv(stamped), when, kj::mv(pending), kj::mv(pair.fulfiller)));
   return kj::mv(pair.promise);

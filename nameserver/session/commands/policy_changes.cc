@@ -5,8 +5,7 @@
 
 namespace dfs {
 
-std::vector<InodeId> movedAcrossPolicies(Queries& queries, schema::Command::Reader command,
-                                         bool isAcknowledged) {
+std::vector<InodeId> movedAcrossPolicies(Queries& queries, schema::Command::Reader command) {
   auto store = queries.store();
   if (!command.getDo().isRename() || meta::policyCount(store) == 0 ||
       queries.isAnswered(fromWire(command.getRequest())))
@@ -14,8 +13,7 @@ std::vector<InodeId> movedAcrossPolicies(Queries& queries, schema::Command::Read
   std::vector<InodeId> moved;
   auto add = [&](InodeId from, Bytes name, InodeId to) {
     KJ_IF_MAYBE(found, store.findName(from, name)) {
-      if ((isAcknowledged || meta::isInMirror(store, to)) &&
-          meta::changesPolicy(store, found->entry.ino, from, to))
+      if (meta::isInMirror(store, to) && meta::changesPolicy(store, found->entry.ino, from, to))
         moved.push_back(found->entry.ino);
     }
   };

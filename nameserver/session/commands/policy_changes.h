@@ -8,8 +8,7 @@
 
 namespace dfs {
 
-std::vector<InodeId> movedAcrossPolicies(Queries& queries, schema::Command::Reader command,
-                                         bool isAcknowledged);
+std::vector<InodeId> movedAcrossPolicies(Queries& queries, schema::Command::Reader command);
 // By a rename that the state machine will not refuse for that. These trees are drained beforehand.
 
 class RelinkedFiles {

@@ -11,8 +11,7 @@ bool UnsyncedCommands::isRepeatable(SessionId id, schema::Command::Reader comman
   if (!command.getDo().isCreate()) return true;
   // Its repetition has to name the inode number, which a restricted session may not choose (A22).
   if (leases_.confinementOf(id)) return false;
-  return !command.getDo().getCreate().getUnnamed() ||
-         queries_.store().supports(Feature::SAFETY_RECORDS);
+  return !command.getDo().getCreate().getUnnamed() || queries_.store().isFinalized();
 }
 
 bool UnsyncedCommands::noteApplied(SessionId id, const std::set<InodeId>& touched) {

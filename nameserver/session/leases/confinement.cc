@@ -93,7 +93,7 @@ Errno Confinement::lease(InodeId ino) {
 bool Confinement::mayWriteBehind() {
   auto& restrictions = tree_.restrictions();
   return restrictions.rootSquash && tree_.top() == kRootInode && !restrictions.readOnly &&
-         !restrictions.fixedUser && queries_.store().supports(Feature::RESTRICTED_WRITE_BEHIND);
+         !restrictions.fixedUser;
 }
 
 bool Confinement::mayHold(InodeId ino) {

@@ -69,11 +69,11 @@ void LeaseService::inheritSuspensions() {
     if (!table_.isSuspended(one.ino, one.session))
       holders_.noteSuspension(one.ino, one.session, false);
   }
-  logsSuspensions_ = queries_.store().supports(Feature::SAFETY_RECORDS);
+  logsSuspensions_ = queries_.store().isFinalized();
 }
 
 void LeaseService::logSuspensionsOnceSupported() {
-  if (logsSuspensions_ || !queries_.store().supports(Feature::SAFETY_RECORDS)) return;
+  if (logsSuspensions_ || !queries_.store().isFinalized()) return;
   logsSuspensions_ = true;
   for (auto [ino, session] : table_.suspended()) holders_.noteSuspension(ino, session, true);
 }
@@ -108,15 +108,8 @@ void LeaseService::endUnconfirmedReservations() {
 
 // --- messages from holders ---
 
-Errno LeaseService::granted(CallOrigin caller, Rpc::GrantedParams::Reader params,
-                            Rpc::GrantedResults::Builder results) {
-  table_.acknowledged(InodeId(params.getIno()), caller.session, params.getSequence());
-  return Errno::OK;
-}
-
 void LeaseService::replying(CallOrigin caller, InodeId ino, uint64_t sequence) {
-  auto* session = sessions_.find(caller.session);
-  if (sequence == 0 || session == nullptr || !session->takesEarlyRecalls) return;
+  if (sequence == 0) return;
   // By then the reply is in the connection, and a recall follows it.
   tasks_.add(kj::evalLast([this, caller, ino, sequence]() {
     auto* same = sessions_.find(caller.session);

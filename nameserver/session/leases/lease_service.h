@@ -35,8 +35,6 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   std::optional<Confinement> confinementOf(SessionId id);  // none: unrestricted, or gone
   uint64_t recallsSent() const { return recallsSent_; }
 
-  Errno granted(CallOrigin caller, Rpc::GrantedParams::Reader params,
-                Rpc::GrantedResults::Builder results);
   Errno release(CallOrigin caller, Rpc::ReleaseParams::Reader params,
                 Rpc::ReleaseResults::Builder results);
   Errno releasing(CallOrigin caller, Rpc::ReleasingParams::Reader params,

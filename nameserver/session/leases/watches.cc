@@ -17,12 +17,9 @@ constexpr size_t kCachedPerWatch = 4;                 // the others are expected
 }  // namespace
 
 Watches::Change::~Change() noexcept(false) {
+  if (reader_) return;
   for (auto& one : what_) {
-    if (reader_) {
-      watches_.accessing_.erase(watches_.accessing_.find({one.ino, reader_}));
-    } else if (--watches_.changing_.at(one.ino.value) == 0) {
-      watches_.changing_.erase(one.ino.value);
-    }
+    if (--watches_.changing_.at(one.ino.value) == 0) watches_.changing_.erase(one.ino.value);
   }
 }
 
@@ -36,15 +33,13 @@ bool Watches::overtaken(SessionId id, uint64_t remembers) {
   return watcher != nullptr && remembers != 0 && remembers <= watcher->remembers;
 }
 
-void Watches::attached(SessionId id, uint64_t remembers, Abilities abilities) {
+void Watches::attached(SessionId id, uint64_t remembers, size_t cachedMax) {
   auto& own = watchers_[id];
   if (own.get() == nullptr) own = kj::refcounted<Watcher>();
   auto& watcher = *own;
   beginAnew(id, watcher);
   watcher.remembers = remembers;
-  watcher.abilities = abilities;
-  watcher.limit =
-      std::clamp(abilities.cachedMax / kCachedPerWatch, kWatchesMax, kLargeCacheWatchesMax);
+  watcher.limit = std::clamp(cachedMax / kCachedPerWatch, kWatchesMax, kLargeCacheWatchesMax);
   watcher.untilMs = env_.clock.bootMs() + kMemoryPeriodMs;
 }
 
@@ -93,10 +88,6 @@ Watches::Watcher* Watches::findKeeper(SessionId id, InodeId ino) {
   auto watcher = find(id);
   if (watcher == nullptr || !watcher->remembers || watcher->full) return nullptr;
   if (changing_.contains(ino.value) || watcher->evicting.contains(ino.value)) return nullptr;
-  if (watcher->abilities.takesAccessTimes) return watcher;
-  for (auto i = accessing_.lower_bound({ino, {}}); i != accessing_.end() && i->first == ino; ++i) {
-    if (i->second != id) return nullptr;
-  }
   return watcher;
 }
 
@@ -121,8 +112,7 @@ bool Watches::mayKeepFile(SessionId id, InodeId file, InodeId directory) {
 
 void Watches::watchFilesOf(SessionId id, InodeId directory) {
   auto watcher = findKeeper(id, directory);
-  // An older client would need a record of each file whose access time changes.
-  if (watcher == nullptr || !watcher->abilities.takesAccessTimes) return;
+  if (watcher == nullptr) return;
   directories_.add(id, directory);
   if (directories_.countOf(id) >= watcher->limit) dropEverything(id, *watcher);
 }
@@ -203,9 +193,7 @@ kj::Own<Watches::Change> Watches::invalidate(kj::Own<Change> change, SessionId b
     bool unexpected = one.named && std::find(forgot.begin(), forgot.end(), one.ino) == forgot.end();
     for (auto id : told->second) {
       if (id == by && !unexpected) continue;
-      auto abilities = find(id)->abilities;
-      if (change->reader_ && abilities.takesAccessTimes) continue;
-      if (!one.name.empty() && abilities.dropsNames) {
+      if (!one.name.empty()) {
         concerned[id].entries.push_back(one);
       } else {
         concerned[id].inos.push_back(one.ino);
@@ -223,8 +211,8 @@ kj::Own<Watches::Change> Watches::invalidate(kj::Own<Change> change, SessionId b
 kj::Own<Watches::Change> Watches::beginAccesses(std::vector<Touched> what, SessionId by) {
   auto change = kj::heap<Change>(*this, kj::mv(what));
   change->reader_ = by;
-  for (auto& one : change->what_) accessing_.emplace(one.ino, by);
-  return invalidate(kj::mv(change), by, {});
+  change->count_ = accessesApplied(by);
+  return change;
 }
 
 void Watches::announce(const std::vector<AccessTime>& times, SessionId by) {
@@ -239,7 +227,7 @@ void Watches::announce(const std::vector<AccessTime>& times, SessionId by) {
   }
   for (auto& [id, list] : concerned) {
     auto& watcher = *find(id);
-    if (!watcher.abilities.takesAccessTimes || watcher.full) continue;
+    if (watcher.full) continue;
     if (watcher.unansweredTimes >= kWatchesMax) {
       dropEverything(id, watcher);
       continue;

@@ -53,11 +53,6 @@ class Watches final {
   using Announce =
       kj::Function<kj::Promise<void>(SessionId, uint64_t, const std::vector<AccessTime>&)>;
   // Callback.accessed, likewise.
-  struct Abilities {  // as in NameServer.attach
-    bool dropsNames = false;
-    bool takesAccessTimes = false;
-    size_t cachedMax = 0;
-  };
 
   class Change {
    public:
@@ -93,7 +88,8 @@ class Watches final {
 
   bool overtaken(SessionId id, uint64_t remembers);
   // By a later attach of the same client.
-  void attached(SessionId id, uint64_t remembers, Abilities abilities);
+  void attached(SessionId id, uint64_t remembers,
+                size_t cachedMax = 0);  // As in NameServer.attach.
   void renewed(SessionId id);
   void ended(SessionId id, bool clean);  // clean: it answers nothing any more
   void died(SessionId id);
@@ -121,7 +117,6 @@ class Watches final {
  private:
   struct Watcher final : public kj::Refcounted {
     uint64_t remembers = 0;
-    Abilities abilities;
     size_t limit =
         kWatchesMax;  // of inodes, and likewise of directories that stand for their files
     size_t unansweredTimes = 0;  // that were announced to it
@@ -158,8 +153,8 @@ class Watches final {
   uint64_t uses_ = 0;
   std::map<SessionId, kj::Own<Watcher>> watchers_;
   std::unordered_map<uint64_t, std::vector<SessionId>> told_;  // by inode
-  std::unordered_map<uint64_t, uint32_t> changing_;            // by inode: Changes, except
-  std::multiset<std::pair<InodeId, SessionId>> accessing_;     // those of beginAccesses()
+  std::unordered_map<uint64_t, uint32_t>
+      changing_;  // Counts the Changes of each inode, except those of access times.
   BackgroundTasks tasks_{"invalidating a client's cache failed"};
 };
 

@@ -267,10 +267,10 @@ Task<Outcome<LockService::Broken>> LockService::breakLocks(SessionId id, FileLoc
   KJ_DEFER(breaks_.erase(pending));
   for (auto untilMs = now() + kBreakWaitMs; !pending->result;) {
     evictUnresponsive({pending->session});
-    bool isHopeless = pending->isTooOld || now() > untilMs;
+    bool isHopeless = now() > untilMs;
     if (isHopeless && force) sessions_.evict(pending->session, "an administrator breaks its lock");
     if (!sessions_.find(pending->session)->ending) {
-      if (isHopeless) co_return pending->isTooOld ? Errno::NOT_SUP : Errno::TIMED_OUT;
+      if (isHopeless) co_return Errno::TIMED_OUT;
       sendBreak(*pending);
     }
     co_await atMost(kBeatMs, pending->changed.next());
@@ -286,11 +286,7 @@ void LockService::sendBreak(Break& pending) {
   pending.holder.pid = ranges->all().front().pid;  // processes can share an owner
   auto request = callback->breakLocksRequest();
   toWire(pending.holder, request.initHolder());
-  auto answered = [&pending](kj::Maybe<kj::Exception>&& failure) {
-    pending.isAsking = false;
-    KJ_IF_MAYBE(e, failure) pending.isTooOld = e->getType() == kj::Exception::Type::UNIMPLEMENTED;
-    if (pending.isTooOld) pending.changed.wake();
-  };
+  auto answered = [&pending](kj::Maybe<kj::Exception>&&) { pending.isAsking = false; };
   pending.asked =
       attempt(request.send().ignoreResult()).then(kj::mv(answered)).eagerlyEvaluate(nullptr);
 }

@@ -55,7 +55,7 @@ class LockService final : private SessionObserver, private Holders::Source {
     FileLock holder;
     std::optional<Broken> result =
         {};  // set as soon as it holds nothing: it may lock again at once
-    bool isAsking = false, isTooOld = false;
+    bool isAsking = false;
     Signal changed = {};
     kj::Promise<void> asked = nullptr;
   };

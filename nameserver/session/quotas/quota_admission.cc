@@ -67,17 +67,10 @@ QuotaLedger::Chain QuotaAdmission::quotasOf(InodeId from, InodeId to) {
   return meta::quotasEntered(store, from, to);
 }
 
-bool QuotaAdmission::needsReservations(InodeId file, bool restricted) {
-  auto quotas = quotasOf(InodeId(), file);
-  return restricted ? !quotas.empty() : roomIn(quotas).bytes == 0;
-}
-
 bool QuotaAdmission::forbidsFilling(InodeId file) {
   auto store = queries_.store();
   auto inode = store.inode(file).orDefault({});
-  if (inode.kind != schema::Kind::FILE || inode.allocated >= inode.size ||
-      !store.supports(Feature::SHARED_UNITS))
-    return false;
+  if (inode.kind != schema::Kind::FILE || inode.allocated >= inode.size) return false;
   auto quotas = ledger_.withOpenFiles(quotasOf(InodeId(), file));
   return std::any_of(quotas.begin(), quotas.end(), [](auto& quota) {
     return quota.used.less(quota.ceiling()).bytes > kReservedBytesMax;

@@ -17,8 +17,6 @@ class QuotaAdmission {
 
   bool anyQuotas();
   InodeId quotaOf(InodeId ino);  // the nearest; 0: none
-  bool needsReservations(InodeId file, bool restricted);
-  // A client that makes none gets no lease: a quota is full, or overdraw() could refuse its commit.
   bool forbidsFilling(InodeId file);
   // It is sparse, and a quota over it is exceeded by more than a reservation could explain (Q9).
 

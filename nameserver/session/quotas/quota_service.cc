@@ -27,7 +27,6 @@ void QuotaService::describe(InodeId directory, schema::DirectoryUsage::Builder t
 Task<Errno> QuotaService::serve(TreeClient, Rpc::UsageParams::Reader params,
                                 Rpc::UsageResults::Builder results) {
   InodeId directory(params.getDirectory());
-  if (!requests_.supports(Feature::QUOTAS)) co_return Errno::NOT_SUP;
   if (params.getSettle()) {
     // The second round finds the files whose creation was queued.
     auto recalled = barrier_.recallAll(directory).then(
@@ -79,7 +78,6 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::SetQuotaParams::Reader p
   auto limit = fromWire(params.getSet().getLimit());
   if (!requests_.isAdministrator(client, params.getCredentials())) co_return Errno::PERM;
   auto err = requests_.checkDirectory(directory);
-  if (err == Errno::OK) err = co_await requests_.require(Feature::QUOTAS, !limit.isZero());
   if (err != Errno::OK) co_return err;
   auto command = commandFor(params.getSet(), false);
   if (limit.isZero() || admission_.quotaOf(directory) == directory) {
@@ -97,7 +95,6 @@ Task<Errno> QuotaService::serve(TreeClient client, Rpc::SetDefaultQuotaParams::R
   bool removes = fromWire(params.getSet().getLimit()).isZero();
   if (!requests_.isAdministrator(client, params.getCredentials())) co_return Errno::PERM;
   auto err = requests_.checkDirectory(directory);
-  if (err == Errno::OK) err = co_await requests_.require(Feature::DEFAULT_QUOTAS, !removes);
   if (err != Errno::OK) co_return err;
   auto command = commandFor(params.getSet(), true);
   if (removes) co_return co_await requests_.propose(kj::mv(command));

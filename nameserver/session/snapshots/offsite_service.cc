@@ -82,9 +82,6 @@ Task<Errno> OffsiteService::serve(TreeClient client, Rpc::ChangeOffsiteParams::R
   if (wanted.which() > schema::OffsiteChange::REMOVE_BACKUP_JOB) co_return Errno::NOT_SUP;
   if (params.totalSize().wordCount * sizeof(capnp::word) > kEntryBytesMax / 2)
     co_return Errno::INVAL;
-  // A nightly backup must not end the way back to the previous release.
-  auto err = co_await requests_.require(Feature::MIRRORS, wanted.isAddMirror());
-  if (err != Errno::OK) co_return err;
   if (wanted.isClaimMirror())
     co_await endReceiver(InodeId(wanted.getClaimMirror()), client.session, params.getForce());
 

@@ -53,7 +53,6 @@ Task<std::set<BlockId>> RestoredBlocks::findLost(uint64_t snapshot, Ends ends) {
 }
 
 Task<StoredExtents> RestoredBlocks::bestExtents(ChainId chain, std::vector<BlockId> blocks) {
-  // Empty if all members run an older release.
   auto unavailable = []() {
     kj::throwFatalException(KJ_EXCEPTION(OVERLOADED, "a chain is not in service"));
   };
@@ -62,7 +61,6 @@ Task<StoredExtents> RestoredBlocks::bestExtents(ChainId chain, std::vector<Block
   StoredExtents best;
   for (auto replica : replicas) {
     auto extents = co_await askExtents(env_, cluster_, replica, blocks);
-    if (extents.err() == Errno::NOT_SUP) continue;
     if (!extents.ok()) unavailable();
     if (best.empty()) best = *extents;
     for (size_t i = 0; i < best.size(); ++i) {

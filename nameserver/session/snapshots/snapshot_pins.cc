@@ -58,7 +58,7 @@ Task<Errno> SnapshotPins::pin(TreeClient client,
   lease.expiresMs = lease.renewedMs + kPinDisconnectedMs;
   results.setPin(kj::heap<PinHandleServer>(kj::addRef(*lease.handles)));
   toWire(snapshot->created, results.initCreated().initCreated());
-  if (!meta::supportsHolds(store) || meta::hasPin(store, id)) co_return Errno::OK;
+  if (meta::hasPin(store, id)) co_return Errno::OK;
   auto command = stamper_.own();
   auto root = command->getRoot<schema::Command>();
   root.initCredentials().setUid(user.uid);
@@ -71,7 +71,7 @@ Task<Errno> SnapshotPins::pin(TreeClient client,
 Task<Errno> SnapshotPins::unpin(meta::PinId id) {
   auto store = queries_.store();
   bool known = leases_.erase(id) > 0 || meta::hasPin(store, id);
-  if (!known || !meta::supportsHolds(store)) co_return Errno::OK;
+  if (!known) co_return Errno::OK;
   co_return co_await proposeUnpin(id);
 }
 
@@ -110,28 +110,7 @@ Task<bool> SnapshotPins::expire() {
 
 bool SnapshotPins::isInUse(uint64_t snapshot) {
   auto store = queries_.store();
-  if (meta::supportsHolds(store)) return !meta::pinsOn(store, snapshot).empty();
-  auto first = leases_.lower_bound({snapshot, 0});
-  return first != leases_.end() && first->first.first == snapshot;
-}
-
-bool SnapshotPins::blocks(schema::SnapshotChange::Reader change) {
-  auto store = queries_.store();
-  if (leases_.empty() || meta::supportsHolds(store)) return false;
-  if (change.isRemove()) return !change.getForce() && isInUse(change.getRemove());
-  InodeId directory(change.getDirectory());
-  std::optional<meta::ScheduleRecord> schedule;
-  if (change.isCreate())
-    schedule = meta::findSchedule(store, directory, change.getCreate().getEverySec());
-  if (change.isSchedule())
-    schedule = {directory, change.getSchedule().getEverySec(), change.getSchedule().getKeep(), {}};
-  if (!schedule || schedule->keep == 0) return false;
-  uint32_t kept = change.isCreate() ? 1 : 0;
-  for (auto& one : meta::snapshotsOn(store, directory)) {
-    if (one.everySec == schedule->everySec && ++kept > schedule->keep && isInUse(one.id))
-      return true;
-  }
-  return false;
+  return !meta::pinsOn(store, snapshot).empty();
 }
 
 }  // namespace dfs

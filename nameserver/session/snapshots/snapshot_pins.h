@@ -31,8 +31,6 @@ class SnapshotPins {
   Task<bool> expire();  // call every few seconds; always false
 
   bool isInUse(uint64_t snapshot);
-  bool blocks(schema::SnapshotChange::Reader change);
-  // Whether it would remove a pinned snapshot, because the format has no pins.
 
  private:
   struct Lease {

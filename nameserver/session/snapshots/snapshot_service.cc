@@ -249,20 +249,12 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool nee
     done = check(root);
   }
   if (!done.ok() || *done != 0) co_return kj::mv(done);
-  auto pinned = wanted.isRemove() ? Errno::BUSY : Errno::AGAIN;
-  if (pins_.blocks(wanted)) co_return pinned;
-  auto store = queries_.store();
-  if (wanted.isRelease() && !meta::supportsHolds(store)) co_return uint64_t{0};
   if (wanted.isCreate() && needsSpace && isShortOfSpace(InodeId(wanted.getDirectory())))
     co_return Errno::NO_SPACE;
-  auto feature = wanted.isHold() ? Feature::SNAPSHOT_HOLDS : Feature::SNAPSHOTS;
-  auto err = co_await requests_.require(feature, wanted.getAdmin());
-  if (err != Errno::OK) co_return err;
   kj::Own<Watches::Change> invalidation;
   if (mayRemoveSnapshots(wanted)) {
     invalidation = watches_.begin({{kAllSnapshots, ""}}, SessionId());
     if (invalidation->waits()) co_await invalidation->forgotten();
-    if (pins_.blocks(wanted)) co_return pinned;
   }
   if (wanted.isCreate()) {
     InodeId directory(wanted.getDirectory());

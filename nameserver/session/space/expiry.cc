@@ -51,11 +51,7 @@ Task<void> Expiry::run() {
 Task<void> Expiry::round() {
   co_await expireByAge();
   if (queries_.past().sums().entries == 0) co_return;
-  if (choosesConsumers()) {
-    co_await limitMetadata();
-  } else if (replicator_.status().full) {
-    co_await expire(clock_.read(), UINT64_MAX, {});
-  }
+  co_await limitMetadata();
   auto classes = cluster_.separateClasses();
   for (auto storageClass : {StorageClass::SSD, StorageClass::HDD}) {
     if (std::ranges::count(classes, storageClass) == 0) historyOn(storageClass).forget();
@@ -105,10 +101,6 @@ Task<void> Expiry::limitMetadata() {
   nextMeasureMs_ = env_.clock.bootMs() + sums.entries / kEntriesMeasuredPerMs;
   // A store may be on the same disk.
   if (diskIsFull && sums.bytes > kSparedBytes) co_await makeRoom(StorageClass::ANY, sums.bytes / 2);
-}
-
-bool Expiry::choosesConsumers() {
-  return queries_.store().supports(Feature::HISTORY_BY_CONSUMER);
 }
 
 bool Expiry::isFreeing() {
@@ -167,20 +159,16 @@ Task<bool> Expiry::makeRoom(StorageClass storageClass, uint64_t bytes) {
   bytesBeforeFreeing_ = {{StorageClass::ANY, queries_.past().sums().bytes},
                          {storageClass, bytesHeld(storageClass)}};
   KJ_DEFER(bytesBeforeFreeing_.clear());
-  if (choosesConsumers()) {
-    auto shares = isOfClass ? historyOn(storageClass).shares() : HistoryShares();
-    if (!isOfClass) shares = co_await measure(HistoryCost::DATA);
-    auto cuts = takeFromLargest(shares, bytes, kSparedBytes);
-    if (cuts.empty() && isFull(storageClass) && !isFreeing())
-      cuts = takeFromLargest(shares, bytes, 0);
-    if (isOfClass && cuts.empty()) co_return false;  // the other class need not wait
-    co_await dropShares(HistoryCost::DATA, kj::mv(cuts), storageClass);
-    if (isOfClass) {
-      historyOn(storageClass).forget();
-      co_await historyOn(storageClass).refresh();
-    }
-  } else {
-    co_await dropOldest(bytes);
+  auto shares = isOfClass ? historyOn(storageClass).shares() : HistoryShares();
+  if (!isOfClass) shares = co_await measure(HistoryCost::DATA);
+  auto cuts = takeFromLargest(shares, bytes, kSparedBytes);
+  if (cuts.empty() && isFull(storageClass) && !isFreeing())
+    cuts = takeFromLargest(shares, bytes, 0);
+  if (isOfClass && cuts.empty()) co_return false;  // the other class need not wait
+  co_await dropShares(HistoryCost::DATA, kj::mv(cuts), storageClass);
+  if (isOfClass) {
+    historyOn(storageClass).forget();
+    co_await historyOn(storageClass).refresh();
   }
   // No more goes before the stores have told what this has brought.
   auto began = env_.clock.bootMs();
@@ -192,16 +180,6 @@ Task<bool> Expiry::makeRoom(StorageClass storageClass, uint64_t bytes) {
     co_await pause();
   co_await pause();
   co_return true;
-}
-
-Task<void> Expiry::dropOldest(uint64_t bytes) {
-  uint64_t freed = 0;
-  for (bool any = true; any && freed < bytes;) {
-    auto before = queries_.past().sums().bytes;
-    if (before == 0) break;
-    any = co_await expire(clock_.read(), bytes - freed, {});
-    freed += before - std::min(before, queries_.past().sums().bytes);
-  }
 }
 
 Task<HistoryShares> Expiry::measure(HistoryCost cost) {
@@ -267,13 +245,6 @@ uint64_t Expiry::bytesThatGiveWay(StorageClass storageClass) {
 
 std::vector<HealthSentence> Expiry::health() {
   std::vector<HealthSentence> all;
-  if (clock_.isPaused()) {
-    all.push_back({false, "EXPIRY_PAUSED",
-                   "the clock has jumped ahead, or the cluster was off for long",
-                   "history expires only for lack of space",
-                   "expiry resumes after one retention period without a restart",
-                   "check the clock; after `dfs upgrade finalize` no pause is needed", 0, true});
-  }
   auto crowded = timeOfNanos(queries_.past().sums().crowded).sec;
   if (crowded == 0 || std::abs(env_.clock.wallTime().sec - crowded) > 24 * kHourSec) return all;
   all.push_back({false, "PAST_CUT_SHORT",

@@ -3,7 +3,7 @@
 // stores by itself (J8).
 //
 // Thread: the loop's. Owner: FreeSpace, which runs it after the grace period.
-// Invariant: in a cluster without a past it proposes nothing: an older program could not read that in the log.
+// Invariant: in a cluster without a past it proposes nothing.
 
 #include "nameserver/cluster/cluster_roles.h"
 #include "nameserver/cluster/proposer.h"
@@ -36,7 +36,6 @@ class Expiry {
   Task<void> round();
   Task<void> expireByAge();
   Task<void> limitMetadata();
-  bool choosesConsumers();
   bool isFreeing();
   Task<void> relieve(StorageClass storageClass);
   ClassHistory& historyOn(StorageClass storageClass);  // REQUIRES: not ANY
@@ -45,7 +44,6 @@ class Expiry {
   uint64_t bytesLacking(StorageClass storageClass, uint64_t bytesExpected = 0);
   Task<bool> removedDataSuffices(StorageClass storageClass);
   Task<bool> makeRoom(StorageClass storageClass, uint64_t bytes);  // false: there is nothing to try
-  Task<void> dropOldest(uint64_t bytes);
   Task<HistoryShares> measure(HistoryCost cost);
   Task<void> dropShares(HistoryCost cost, HistoryShares cuts,
                         StorageClass storageClass = StorageClass::ANY);

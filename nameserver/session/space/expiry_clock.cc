@@ -1,6 +1,5 @@
 #include "nameserver/session/space/expiry_clock.h"
 
-#include "common/cluster/versions.h"
 #include "common/posix/file_time.h"
 #include "nameserver/meta/history/age_clock.h"
 #include "nameserver/meta/history/past.h"
@@ -29,12 +28,10 @@ ExpiryClock::Reading ExpiryClock::read() {
   Reading now{nanosOf(clock_.wallTime()), clock_.bootMs()};
   auto store = queries_.store();
   auto steadyNs = watch_.steadyMs() * kNanosPerMilli;
-  paused_ = false;
   if (last_.wallNs != 0 && meta::AgeClock(store).lastReading() != 0) {
     if (now.wallNs > expectedNs(now) + kClockDriftNs)
       now.uncountedNs = now.wallNs - expectedNs(now);
   } else if (!meta::expiryIsPlausible(store, now.wallNs, steadyNs)) {
-    paused_ = !store.supports(Feature::HISTORY_AGE_CLOCK);
     now.uncountedNs = now.wallNs;
   }
   return now;
@@ -42,12 +39,12 @@ ExpiryClock::Reading ExpiryClock::read() {
 
 bool ExpiryClock::isDue(const Reading& now) {
   auto store = queries_.store();
-  if (store.past().entries != 0 && store.supports(Feature::HISTORY_AGE_CLOCK)) {
+  if (store.past().entries != 0) {
     auto everyMs = std::clamp(last_.bootMs - beganMs_, kReadingEveryMsMin, kReadingEveryMsMax);
     bool jumped = now.uncountedNs != 0 || now.wallNs + kClockDriftNs < expectedNs(now);
     if (jumped || last_.wallNs == 0 || now.bootMs >= last_.bootMs + everyMs) return true;
   }
-  return !paused_ && meta::expiryIsDue(store, now.wallNs);
+  return meta::expiryIsDue(store, now.wallNs);
 }
 
 }  // namespace dfs

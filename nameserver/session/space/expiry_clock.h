@@ -21,7 +21,6 @@ class ExpiryClock {
   Reading read();
   bool isDue(const Reading& now);  // something has expired, or the reading must be recorded
   void recorded(const Reading& reading) { last_ = reading; }
-  bool isPaused() const { return paused_; }  // only before format 8
 
  private:
   uint64_t expectedNs(const Reading& now) const;
@@ -31,7 +30,6 @@ class ExpiryClock {
   ClockWatch watch_;
   const uint64_t beganMs_;
   Reading last_;
-  bool paused_ = false;
 };
 
 }  // namespace dfs

@@ -18,10 +18,6 @@ HoleMap majorityOf(const UnitSet& a, const UnitSet& b, const UnitSet& c) {
 
 }  // namespace
 
-bool HoleAudit::isActive() {
-  return queries_.store().supports(Feature::SHARED_UNITS);
-}
-
 // --- commits ---
 
 bool HoleAudit::distrusts(SessionId id, schema::Command::Reader command) {
@@ -30,25 +26,20 @@ bool HoleAudit::distrusts(SessionId id, schema::Command::Reader command) {
   auto session = sessions_.find(id);
   bool mayCheat =
       session != nullptr && session->restrictions && quotas_.quotaOf(InodeId(publish.getIno()));
-  return (mayCheat || !publish.getTellsHoles()) && isActive() &&
-         !queries_.isAnswered(fromWire(command.getRequest()));
+  return mayCheat && !queries_.isAnswered(fromWire(command.getRequest()));
 }
 
 Task<void> HoleAudit::review(schema::Publish::Builder publish) {
   InodeId ino(publish.getIno());
   auto store = queries_.store();
   std::set<BlockId> claimed;
-  bool cutsHoles = false;
   for (auto sent : publish.asReader().getRows()) {
     auto row = fromWire(sent);
     auto old = store.row(ino, row.index).orDefault({});
-    cutsHoles |= old.holes.below(row.end) != old.holes;
     if (row.holes.empty()) continue;
     if (old.block != row.block || (row.holes.units() & ~old.holes.units()).any())
       claimed.insert(row.block);
   }
-  // An older mount has subtracted them from st_blocks, and shows that as long as it has the lease.
-  if (cutsHoles && !publish.getTellsHoles()) leases_.startRecall(ino);
   auto file = store.inode(ino).orDefault({});
   if (file.allocated < file.size || !claimed.empty()) sweepSoon(ino);
   if (claimed.empty()) co_return;
@@ -69,13 +60,7 @@ void HoleAudit::suspectIfOther(RowId id, const meta::RowRecord& row, const HoleM
     suspects_.try_emplace(id, Suspect{stored, row.shared ? 0 : now() + kSecondLookMs});
 }
 
-void HoleAudit::request(ScanRequests& requests) {
-  bool active = isActive();
-  requests.all |= std::exchange(wasActive_, active).value_or(active) != active;
-}
-
 kj::Promise<void> HoleAudit::visit(const ScanPage& page) {
-  if (!isActive()) return kj::READY_NOW;
   auto store = queries_.store();
   for (auto& block : page.blocks) {
     if (!block.head || !block.head->holes || block.head->length <= kUnitBytes) continue;

@@ -1,6 +1,6 @@
 #pragma once
-// Keeps the holes in rows true to the stores (Q9). They differ after writes of an older mount, of one
-// that died before its commit, or of one that lies; and in files from before format 9.
+// Keeps the holes in rows true to the stores (Q9). They differ after the writes of a mount that died
+// before its commit or that lies, and in files from before format 9.
 //
 // Thread: the loop's. Owner: Sessions, for one term; what it is given outlives it.
 // Invariant: a unit is corrected only if two answers of the stores contradict the row. Unless the
@@ -35,7 +35,6 @@ class HoleAudit final : public BlockVisitor {
   Task<void> review(schema::Publish::Builder publish);
   // Of such a commit, which outlives the call: drops the new holes that the stores do not have, and
   // has the file's other holes compared soon.
-  void request(ScanRequests& requests) override;
   kj::Promise<void> visit(const ScanPage& page) override;
   Task<bool> checkSome();  // one bounded step; false: rest before the next
 
@@ -59,7 +58,6 @@ class HoleAudit final : public BlockVisitor {
     RowInfo row;
   };
 
-  bool isActive();
   void suspectIfOther(RowId id, const meta::RowRecord& row, const HoleMap& stored);
   void sweepSoon(InodeId ino);
   void sweepSome();
@@ -83,7 +81,6 @@ class HoleAudit final : public BlockVisitor {
   std::map<InodeId, Sweep> sweeps_;
   RowId suspectCursor_;
   InodeId sweepCursor_;
-  std::optional<bool> wasActive_;  // at the last request()
 };
 
 }  // namespace dfs

@@ -160,7 +160,7 @@ Task<void> TailTrimmer::trimOrPostpone(BlockId block) {
     tail->second.retryMs = now() + kTrimRetryMs;
     if (err == Errno::NO_SPACE) tail->second.truncated = false;  // no writer is to wait for it
   } else {
-    tails_.erase(tail);  // an older store or a damaged block: left to a later scan
+    tails_.erase(tail);  // The block is damaged, and is left to a later scan.
   }
 }
 
