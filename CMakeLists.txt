@@ -1,14 +1,13 @@
-# Written for CMake 4.4. The lower bound is Debian 12's own version, so that a fresh installation can build DFS.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4) # docs/installation.md says how to get it.
 
 include(packaging/cmake/choose_compiler.cmake)
 project(dfs VERSION 0.13.0 LANGUAGES C CXX)
 
-# g++ 12 silently miscompiles common forms of co_await, and g++ 14 crashes on them.
+# Older versions of GCC miscompile common forms of co_await, or crash on them.
 if(NOT (CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND
    NOT (CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
   message(FATAL_ERROR "DFS needs GCC 16 or Clang 22, or later, and found ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. "
-                      "Run packaging/install-deps.sh or set CXX, and remove ${CMAKE_BINARY_DIR}.")
+                      "Unset CXX, and remove ${CMAKE_BINARY_DIR}.")
 endif()
 
 set(CMAKE_C_STANDARD 23)
@@ -30,6 +29,9 @@ set(DFS_VERSION "" CACHE STRING "What the programs call their version, if not wh
 set(DFS_SANITIZE "" CACHE STRING "e.g. address,undefined")
 
 include(packaging/cmake/dfs.cmake)
+# std::format calls arithmetic routines that Debian 12's libgcc_s lacks, so they come from the static libgcc. The unwinder stays shared:
+# with -static-libgcc, an exception from a shared library aborts the program.
+link_libraries(gcc)
 
 add_subdirectory(rpc-schema)
 add_subdirectory(common)

@@ -1,6 +1,5 @@
-# Chooses the compiler unless CXX or CMAKE_CXX_COMPILER names one: GCC 16 or later, or else Clang 22. Include this file before project().
-#
-# Clang serves where there is no such GCC, as on a fresh Debian 12 or 13.
+# Chooses GCC 16, unless CXX or CMAKE_CXX_COMPILER names a compiler. Clang also needs GCC 16, because it uses that C++ library.
+# Include this file before project().
 option(DFS_PREFER_CLANG "For developers: Clang 22 if it is installed, which compiles in half the time and has libFuzzer" OFF)
 
 function(dfs_is_recent_gcc result program)
@@ -10,17 +9,62 @@ function(dfs_is_recent_gcc result program)
   endif()
 endfunction()
 
-if(NOT DEFINED CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
-  if(DFS_PREFER_CLANG)
-    find_program(cxx_compiler NAMES clang++-22 NO_CACHE)
+# dfs_compiler_path(RESULT COMPILER OPTION): RESULT is the real path of what COMPILER prints for OPTION, or empty if it prints nothing.
+function(dfs_compiler_path result compiler option)
+  execute_process(COMMAND ${compiler} ${option} OUTPUT_VARIABLE path OUTPUT_STRIP_TRAILING_WHITESPACE)
+  if(path)
+    file(REAL_PATH ${path} path)
   endif()
-  find_program(cxx_compiler NAMES g++ g++-16 VALIDATOR dfs_is_recent_gcc NO_CACHE)
-  find_program(cxx_compiler NAMES clang++-22 clang++ NO_CACHE)
-  if(cxx_compiler)
-    set(CMAKE_CXX_COMPILER ${cxx_compiler})
+  set(${result} "${path}" PARENT_SCOPE)
+endfunction()
+
+# dfs_toolchain_flags(FLAGS): every call of the C or C++ compiler gets FLAGS, also while project() examines the compilers.
+macro(dfs_toolchain_flags flags)
+  set(CMAKE_C_FLAGS_INIT "${flags}")
+  set(CMAKE_CXX_FLAGS_INIT "${flags}")
+endmacro()
+
+block(PROPAGATE CMAKE_C_COMPILER CMAKE_CXX_COMPILER CMAKE_C_FLAGS_INIT CMAKE_CXX_FLAGS_INIT CMAKE_BUILD_RPATH)
+  set(compiler ${CMAKE_CXX_COMPILER})
+  if(NOT compiler)
+    separate_arguments(compiler UNIX_COMMAND "$ENV{CXX}")
+  endif()
+  find_program(gcc NAMES ${compiler} g++ g++-16 VALIDATOR dfs_is_recent_gcc NO_CACHE)
+  if(NOT gcc)
+    message(FATAL_ERROR "DFS needs GCC 16 or later, as g++ or g++-16. docs/installation.md says how to get it.")
+  endif()
+
+  if(NOT compiler)
+    find_program(clang clang++-22 NO_CACHE)
+    if(DFS_PREFER_CLANG AND clang)
+      set(compiler ${clang})
+    else()
+      set(compiler ${gcc})
+    endif()
+    set(CMAKE_CXX_COMPILER ${compiler})
     if(NOT DEFINED CMAKE_C_COMPILER AND NOT DEFINED ENV{CC})
-      string(REGEX REPLACE "clang\\+\\+([^/]*)$" "clang\\1" c_compiler ${cxx_compiler})
+      string(REGEX REPLACE "clang\\+\\+([^/]*)$" "clang\\1" c_compiler ${compiler})
       string(REGEX REPLACE "g\\+\\+([^/]*)$" "gcc\\1" CMAKE_C_COMPILER ${c_compiler})
     endif()
   endif()
-endif()
+
+  dfs_compiler_path(gcc_startup_file ${gcc} -print-file-name=crtbegin.o)
+  cmake_path(GET gcc_startup_file PARENT_PATH gcc_directory)
+  if(compiler MATCHES "clang[^/]*$")
+    # By itself, Clang takes the C++ library of the system's GCC. Builds with sanitizers load the library when they start.
+    dfs_compiler_path(clang_startup_file "${compiler}" -print-file-name=crtbegin.o)
+    if(NOT clang_startup_file STREQUAL gcc_startup_file)
+      dfs_toolchain_flags(--gcc-install-dir=${gcc_directory})
+      list(APPEND CMAKE_BUILD_RPATH ${gcc_directory})
+    endif()
+  else()
+    # By itself, conda-forge's GCC sees none of the system's libraries, and writes its own directory into each program's RUNPATH.
+    dfs_compiler_path(sysroot ${gcc} -print-sysroot)
+    if(sysroot MATCHES "-conda-linux-gnu/sysroot$")
+      dfs_toolchain_flags("--sysroot=/ -specs=${gcc_directory}/builtin.specs")
+      if(DFS_SANITIZE) # These builds load the sanitizers and the C++ library when they start.
+        list(APPEND CMAKE_BUILD_RPATH ${sysroot}/../../lib)
+      endif()
+    endif()
+  endif()
+endblock()
