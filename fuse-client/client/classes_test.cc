@@ -1,7 +1,6 @@
 // Where one client puts new blocks under storage classes and policies (J3 to J5), against the fake
 // cluster.
 
-#include "common/cluster/versions.h"
 #include "fuse-client/vfs/policies.h"
 #include "tests/support/client/client_world.h"
 
@@ -17,7 +16,6 @@ struct HybridWorld : World {
 
   HybridWorld() {
     cluster.blockBytes = kBlockBytes;
-    cluster.view.format = firstFormatWith(Feature::STORAGE_CLASSES);
     cluster.view.chains[kSsdChain].pool = {StorageClass::SSD, 0};
     cluster.view.chains[kHddChain].pool = {StorageClass::HDD, 0};
     announce();
@@ -31,7 +29,6 @@ struct HybridWorld : World {
     auto& chain = cluster.view.chains[id];
     ++chain.epoch;
     for (auto& member : chain.members) member.state = MemberState::OFFLINE;
-    cluster.knowsOutages = true;
     announce();
   }
   Vfs::Created createUnder(StoragePolicy policy, const char* name) {
@@ -209,13 +206,9 @@ TEST(Classes, AWriteCopiesAMisplacedSharedBlockToTheRightPool) {
   EXPECT_TRUE(w.holdsPieces("from", 4));
 }
 
-TEST(Classes, AnOlderNameServerHasTheDefaultPolicyEverywhere) {
+TEST(Classes, WithoutAPolicyNothingIsMisplaced) {
   World w;
   auto& policies = w.a.vfs->policies();
-  EXPECT_TRUE(w.world.wait(policies.nearest(kRootInode))->policy.isDefault());
-  EXPECT_TRUE(w.world.wait(policies.list(kRootInode, {}))->empty());
-  EXPECT_EQ(w.world.wait(policies.plan(kRootInode, {})).err(), Errno::NOT_SUP);
-  EXPECT_EQ(w.world.wait(policies.set(kRootInode, {}, {}, {})), Errno::NOT_SUP);
   auto file = w.a.create("f");
   ASSERT_EQ(w.a.write(file.opened.handle, 0, "abc"), Errno::OK);
   ASSERT_EQ(w.world.wait(w.a.vfs->fsync(file.attr.ino, false)), Errno::OK);

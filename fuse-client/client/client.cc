@@ -131,7 +131,7 @@ Client::Client(Env& env, VfsOptions options)
       openRights_(session_, router_, privileges_),
       housekeeper_(env, oplog_, files_, locks_, flusher_, recalls_, reader_.readAhead(), refs_,
                    reporter_, journalBudget_, options_.memoryBytes / 8),
-      events_(kernel_, cache_, oplog_, directoryLeases_, writeBehind_, mutations_, locks_, recalls_,
+      events_(kernel_, cache_, oplog_, directoryLeases_, writeBehind_, locks_, recalls_,
               bulkRelease_, refs_, recovery_),
       transfer_({session_,
                  storage_.writer(),

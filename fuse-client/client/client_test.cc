@@ -224,9 +224,22 @@ TEST(Client, AWriteThatWasGivenUpDoesNotOvertakeItsSuccessor) {
   EXPECT_EQ(*w.a.read(made.opened.handle, 1 << 20, 4), "nnnn");
 }
 
+TEST(Client, ASyncedWriteCarriesItsSync) {
+  World w;
+  auto made = w.a.create("f", O_RDWR | O_DSYNC);
+  EXPECT_EQ(w.a.write(made.opened.handle, 0, "new"), Errno::OK);
+  EXPECT_TRUE(w.cluster.syncedChains.empty());
+  w.cluster.powerCut(0);
+  w.cluster.powerCut(1);
+  Mount b(w.world, "b");
+  EXPECT_EQ(*b.read(b.open("f"), 0, 10), "new");
+}
+
 TEST(Client, ASyncedWriteWhoseBytesAreLostBeforeTheSyncIsNoSuccess) {
   World w;
   auto made = w.a.create("f", O_RDWR | O_DSYNC);
+  // With unsynced writes on both chains, the next write cannot carry the sync.
+  ASSERT_EQ(w.a.write(w.a.open("f"), 0, std::string(8 * kSmallBlock, 'x')), Errno::OK);
   bool once = true;
   w.cluster.onSync = [&]() {
     if (!std::exchange(once, false)) return;

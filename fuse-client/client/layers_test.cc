@@ -92,6 +92,37 @@ TEST(Session, ItsEndBeginsAnotherEraWithNewRequestIds) {
   EXPECT_EQ(s.session.requestsInFlight(), 1u);
 }
 
+TEST(Session, ItRefusesANameServerThatIsOlderThanThePreviousRelease) {
+  SessionAlone s;
+  KJ_DEFER(s.tasks = nullptr);
+  s.cluster.release = 0;
+  s.cluster.commitsAccess = false;
+  auto failure = kj::runCatchingExceptions([&]() { s.start(); });
+  ASSERT_TRUE(failure != nullptr);
+  EXPECT_STREQ(KJ_ASSERT_NONNULL(failure).getDescription().cStr(),
+               "the name servers are older than 0.12.0, or their last upgrade was not finalized: "
+               "upgrade them first");
+  EXPECT_FALSE(s.session.attached());
+}
+
+TEST(Session, ItAcceptsANameServerOfThePreviousRelease) {
+  SessionAlone s;
+  KJ_DEFER(s.tasks = nullptr);
+  s.cluster.release = 0;
+  s.cluster.view.format = kServedFormatMin;
+  s.start();
+  EXPECT_TRUE(s.session.attached());
+  EXPECT_EQ(s.cluster.clientRelease, kRelease);
+}
+
+TEST(Session, ItAcceptsANameServerThatNamesItsReleaseAndSetsNoFlags) {
+  SessionAlone s;
+  KJ_DEFER(s.tasks = nullptr);
+  s.cluster.commitsAccess = false;
+  s.start();
+  EXPECT_TRUE(s.session.attached());
+}
+
 struct DataPath : SessionAlone {
   DataPath() {
     credits.setListener(flusher);
@@ -261,20 +292,6 @@ TEST(UpdateSender, SmallUpdatesOfOneTurnShareOneRpc) {
   EXPECT_EQ(d.world.wait(kj::mv(second)), Errno::OK);
   EXPECT_EQ(d.calls.counts().calls, 2U);
   EXPECT_EQ(d.cluster.stores[0].blocks[d.spans.block.value].size(), 6U);
-}
-
-TEST(UpdateSender, AnOlderStoreGetsPlainUpdatesAndIsProbedOncePerEpoch) {
-  UpdatePath d;
-  d.cluster.knowsUpdate = false;
-  for (int i = 0; i < 2; ++i) EXPECT_EQ(d.world.wait(d.send(d.spans)), Errno::NOT_SUP);
-  EXPECT_EQ(d.calls.counts().calls, 1U);
-  EXPECT_EQ(d.world.wait(d.send(d.plain)), Errno::OK);
-  d.cluster.knowsUpdate = true;
-  d.cluster.view.chains[d.chain.id].epoch = ++d.chain.epoch;
-  ++d.cluster.view.version;
-  d.cluster.changed.wake();
-  d.world.wait(d.session.viewAtLeast(d.cluster.view.version));
-  EXPECT_EQ(d.world.wait(d.send(d.spans)), Errno::OK);
 }
 
 constexpr auto kSharedLock = LeasedFile::Mode::SHARED;

@@ -4,14 +4,13 @@ namespace dfs {
 
 SessionEvents::SessionEvents(KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
                              DirectoryLeases& directoryLeases, WriteBehind& writeBehind,
-                             Mutations& mutations, Locks& locks, LeaseRecalls& recalls,
-                             BulkRelease& bulkRelease, InodeRefs& refs, Recovery& recovery)
+                             Locks& locks, LeaseRecalls& recalls, BulkRelease& bulkRelease,
+                             InodeRefs& refs, Recovery& recovery)
     : kernel_(kernel),
       cache_(cache),
       oplog_(oplog),
       directoryLeases_(directoryLeases),
       writeBehind_(writeBehind),
-      mutations_(mutations),
       locks_(locks),
       recalls_(recalls),
       bulkRelease_(bulkRelease),
@@ -47,7 +46,6 @@ void SessionEvents::disconnected() {
 
 void SessionEvents::ended(SessionId session) {
   cache_.lost();
-  mutations_.sessionEnded();
   directoryLeases_.sessionEnded();
   writeBehind_.sessionEnded();
   oplog_.sessionEnded(recovery_.replayFor(session, oplog_.oldestMs()));

@@ -9,7 +9,6 @@
 #include "fuse-client/kernel/kernel_cache.h"
 #include "fuse-client/meta/directory_leases.h"
 #include "fuse-client/meta/metadata_cache.h"
-#include "fuse-client/meta/mutations.h"
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/meta/write_behind.h"
 #include "fuse-client/ops/inode_refs.h"
@@ -21,8 +20,8 @@ namespace dfs {
 class SessionEvents final : public SessionListener {
  public:
   SessionEvents(KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
-                DirectoryLeases& directoryLeases, WriteBehind& writeBehind, Mutations& mutations,
-                Locks& locks, LeaseRecalls& recalls, BulkRelease& bulkRelease, InodeRefs& refs,
+                DirectoryLeases& directoryLeases, WriteBehind& writeBehind, Locks& locks,
+                LeaseRecalls& recalls, BulkRelease& bulkRelease, InodeRefs& refs,
                 Recovery& recovery);
   KJ_DISALLOW_COPY(SessionEvents);
 
@@ -64,7 +63,6 @@ class SessionEvents final : public SessionListener {
   OpLog& oplog_;
   DirectoryLeases& directoryLeases_;
   WriteBehind& writeBehind_;
-  Mutations& mutations_;
   Locks& locks_;
   LeaseRecalls& recalls_;
   BulkRelease& bulkRelease_;

@@ -1,6 +1,5 @@
 // Writes to shared blocks (G7): the stores make the copy where they can, and the client where they cannot.
 
-#include "common/cluster/versions.h"
 #include "tests/support/client/client_world.h"
 
 #include <nlohmann/json.hpp>
@@ -14,8 +13,7 @@ struct SharedBlocksWorld : World {
   // The mount `b` has a copy by reference, and overwrites one byte in each of its blocks.
   static constexpr uint32_t kBlocks = 40;
 
-  explicit SharedBlocksWorld(uint32_t format = firstFormatWith(Feature::SHARED_UNITS)) {
-    cluster.view.format = format;
+  SharedBlocksWorld() {
     b = kj::heap<Mount>(world, "b");
     original = b->create("original").opened.handle;
     copy = b->create("copy");
@@ -51,15 +49,9 @@ TEST(SharedBlocks, TheStoresCopyThem) {
   EXPECT_TRUE(w.isRight());
 }
 
-TEST(SharedBlocks, TheClientCopiesThemUntilTheUpgradeIsFinal) {
-  SharedBlocksWorld w(0);
-  EXPECT_EQ(w.overwrite(), SharedBlocksWorld::kBlocks);
-  EXPECT_TRUE(w.isRight());
-}
-
-TEST(SharedBlocks, TheClientCopiesThemForOlderStores) {
+TEST(SharedBlocks, TheClientCopiesThemIfTheStoresHaveLostData) {
   SharedBlocksWorld w;
-  w.cluster.knowsUpdate = false;
+  w.cluster.hasLostData = true;
   EXPECT_EQ(w.overwrite(), SharedBlocksWorld::kBlocks);
   EXPECT_TRUE(w.isRight());
 }

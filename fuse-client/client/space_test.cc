@@ -85,7 +85,8 @@ TEST(Space, APunchThatFailsInItsLastBlockLeavesItsFirstOneAsCommitted) {
   ASSERT_EQ(w.punch(h, kB / 2, kB), Errno::NO_SPACE);
   // Otherwise the next write would cut the stored block below its committed end (B5).
   auto& committed = w.cluster.inodes[made.attr.ino.value].rows;
-  EXPECT_EQ(w.stat(w.a, made.attr.ino).allocated, committed[0].end + committed[1].end);
+  EXPECT_EQ(w.stat(w.a, made.attr.ino).allocated,
+            committed[0].allocated() + committed[1].allocated());
 }
 
 TEST(Space, APunchFreesWholeBlocksAndDrawsInTheEndsOfOthers) {
@@ -96,7 +97,7 @@ TEST(Space, APunchFreesWholeBlocksAndDrawsInTheEndsOfOthers) {
   EXPECT_EQ(w.punch(h, kB / 2, 3 * kB), Errno::OK);
   auto attr = w.stat(w.a, made.attr.ino);
   EXPECT_EQ(attr.size, 5 * kB);
-  EXPECT_EQ(attr.allocated, kB / 2 + 2 * kB);
+  EXPECT_EQ(attr.allocated, 2 * kB);
   auto text = w.all(w.a, h, 5 * kB);
   EXPECT_EQ(text,
             std::string(kB / 2, 'x') + std::string(3 * kB, '\0') + std::string(3 * kB / 2, 'x'));
@@ -128,7 +129,7 @@ TEST(Space, APunchToTheEndLeavesNoRow) {
   EXPECT_EQ((*w.a.read(h, 0, 2))[1], 'x');
 }
 
-TEST(Space, WhatIsAllocatedIsWrittenAsZeros) {
+TEST(Space, WhatIsAllocatedTakesSpaceAndReadsAsZeros) {
   SpaceWorld w;
   auto made = w.a.create("f");
   auto h = made.opened.handle;
@@ -338,6 +339,7 @@ TEST(Space, RandomChangesOfTwoFilesThroughTwoMountsAreThoseOfTheModel) {
   for (uint64_t seed = 1; seed <= 15; ++seed) {
     SCOPED_TRACE(seed);
     SpaceWorld w;
+    w.cluster.hasLostData = seed % 3 == 0;  // The client then falls back to plain writes.
     Mount b(w.world, "b");
     std::mt19937_64 random(seed);
     auto below = [&](uint64_t n) { return random() % n; };

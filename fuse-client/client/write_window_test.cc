@@ -89,10 +89,10 @@ TEST(EarlyWrites, SmallOnesAreCountedByBytes) {
   EXPECT_LE(w.cluster.updates, 4U);
 }
 
-TEST(EarlyWrites, QueuedOnesGoTogetherUnlessTheStoresAreOlder) {
-  for (bool knowsUpdate : {true, false}) {
+TEST(EarlyWrites, QueuedOnesGoTogetherUnlessTheStoresHaveLostData) {
+  for (bool hasLostData : {false, true}) {
     EarlyWorld w;
-    w.cluster.knowsUpdate = knowsUpdate;
+    w.cluster.hasLostData = hasLostData;
     w.cluster.updates = 0;
     for (int at : {1, 7, 3, 5}) {
       EXPECT_EQ(w.a.write(w.handle(), at, std::to_string(at)), Errno::OK);
@@ -101,7 +101,7 @@ TEST(EarlyWrites, QueuedOnesGoTogetherUnlessTheStoresAreOlder) {
     w.go();
     EXPECT_EQ(w.world.wait(w.a.vfs->fsync(w.made.attr.ino, false)), Errno::OK);
     EXPECT_EQ(*w.a.read(w.handle(), 0, 10), std::string({'0', '1', 0, '3', 0, '5', 0, '7'}));
-    EXPECT_EQ(w.cluster.updates, knowsUpdate ? 2U : 4U);
+    EXPECT_EQ(w.cluster.updates, hasLostData ? 4U : 2U);
   }
 }
 

@@ -5,6 +5,15 @@
 #include <utility>
 
 namespace dfs {
+namespace {
+
+HoleMap holesAfter(const FileRow& row, uint32_t end, const UnitSet& filled,
+                   const UnitSet& punched) {
+  auto holes = row.holes.units() | punched | unitRange(unitsUpTo(row.end), kUnitsPerBlock);
+  return HoleMap(holes & ~filled & unitRange(0, unitsUpTo(end)));
+}
+
+}  // namespace
 
 void BlockMap::reset(uint64_t size, uint32_t blockBytes, bool complete) {
   *this = BlockMap();
@@ -51,13 +60,6 @@ WritePlan BlockMap::plan(uint64_t index, uint32_t to) const {
   // What lies past the end means nothing, wherever it came from: cleared before it could show.
   if (to > plan.old.end) plan.clearFrom = plan.old.end;
   return plan;
-}
-
-HoleMap BlockMap::holesAfter(const FileRow& row, uint32_t end, const UnitSet& filled,
-                             const UnitSet& punched) const {
-  auto holes = row.holes.units();
-  if (tracksHoles_) holes |= punched | unitRange(unitsUpTo(row.end), kUnitsPerBlock);
-  return HoleMap(holes & ~filled & unitRange(0, unitsUpTo(end)));
 }
 
 uint32_t BlockMap::growth(uint64_t index, const UnitSet& units, uint32_t to) const {

@@ -54,8 +54,6 @@ class BlockMap {
   uint64_t size() const { return size_; }
   uint32_t blockBytes() const { return blockBytes_; }
   uint64_t storedBytes() const;  // the ends of the rows that are known
-  void setTracksHoles(bool tracks) { tracksHoles_ = tracks; }
-  // Otherwise new holes within blocks count as allocated, as they do before format 9.
   uint32_t growth(uint64_t index, const UnitSet& units, uint32_t to) const;
   // Of the allocated bytes, by writes to these units that end at `to`.
   int64_t allocatedDelta() const { return delta_; }  // against what was fetched
@@ -106,8 +104,6 @@ class BlockMap {
   // Unless it has changed again.
 
  private:
-  HoleMap holesAfter(const FileRow& row, uint32_t end, const UnitSet& filled,
-                     const UnitSet& punched) const;
   void reshape(FileRow& row, uint32_t end, HoleMap holes);
   void shorten(uint64_t index, uint32_t end);
   uint64_t dataEnd(uint64_t index, const FileRow& row) const;
@@ -116,7 +112,6 @@ class BlockMap {
   uint64_t size_ = 0;
   uint32_t blockBytes_ = kBlockBytes;
   bool complete_ = false;
-  bool tracksHoles_ = false;
   int64_t delta_ = 0;
   uint64_t cuts_ = 0;
   std::map<uint64_t, FileRow> rows_;

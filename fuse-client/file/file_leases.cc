@@ -139,7 +139,6 @@ Task<void> FileLeases::requestGrant(kj::Own<File> file) {
       continue;
     }
     install(*file, grant, answer.getAttr());
-    mutations_.acknowledge(file->ino(), file->leaseSequence(), false);
     file->xattrs().told(answer.getAttr().getXattrs(), mark);
     file->loadMap(answer.getAttr(), answer.getRows(), answer.getRowsComplete());
   }
@@ -154,7 +153,6 @@ void FileLeases::takeCreated(File& file, schema::Session::ApplyResults::Reader r
               grant.getLease() == schema::Lease::EXCLUSIVE;
   if (!ours) return;
   install(file, grant, attr);
-  mutations_.acknowledge(file.ino(), file.leaseSequence(), true);
   bool isAsCreated = fromWire(attr.getCtime()) == fromWire(attr.getBtime());
   if (isAsCreated) file.xattrs().toldNoCapability(file.xattrs().mark());
   file.loadMap(attr, {}, attr.getSize() == 0);

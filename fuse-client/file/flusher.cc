@@ -157,13 +157,9 @@ Task<Errno> Flusher::syncStores(LeaseGuard& guard) {
   co_return Errno::IO;
 }
 
-bool Flusher::mayCarryAccess(InodeId ino) {
-  return session_.leader().commitsAccess && accesses_.mayCarry(ino);
-}
-
 kj::Promise<void> Flusher::accessSent(InodeId ino) {
   // What was read before a commit has an earlier time.
-  if (mayCarryAccess(ino)) return kj::READY_NOW;
+  if (accesses_.mayCarry(ino)) return kj::READY_NOW;
   return accesses_.known(ino);
 }
 
@@ -181,12 +177,12 @@ Task<Errno> Flusher::publishTimes(LeaseGuard& guard, const Contents::Publish& pe
 Task<Errno> Flusher::publishPending(LeaseGuard& guard, const Contents::Publish& pending,
                                     Time& mtime) {
   auto ino = guard.file().ino();
-  bool carriesAccess = mayCarryAccess(ino);
+  bool carriesAccess = accesses_.mayCarry(ino);
   auto accessed = accessSent(ino);  // while the stores sync
   auto err = co_await guard.wait(syncStores(guard));
   auto status = co_await guard.wait(kj::mv(accessed));
   if (err != Errno::OK || status != Errno::OK) co_return err != Errno::OK ? err : status;
-  if (carriesAccess && !mayCarryAccess(ino)) err = co_await guard.wait(accesses_.known(ino));
+  if (carriesAccess && !accesses_.mayCarry(ino)) err = co_await guard.wait(accesses_.known(ino));
   if (err != Errno::OK) co_return err;
 
   const auto& contents = guard.file().contents();
@@ -216,7 +212,7 @@ kj::Promise<Errno> Flusher::sendRows(LeaseGuard& guard, const Contents::Publish&
   files_.record(file);
   bool pins = contents.quota() && file.isOpen();
   std::unique_ptr<Accesses::Carried> access;
-  if (mayCarryAccess(file.ino()))
+  if (accesses_.mayCarry(file.ino()))
     access = std::make_unique<Accesses::Carried>(accesses_, file.ino());
   std::optional<WriteReport::Close> close;
   auto fill = [&](schema::Command::Builder command) {

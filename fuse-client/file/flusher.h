@@ -70,7 +70,6 @@ class Flusher final : public QuotaCredits::Listener {
   using Rows = std::span<const Contents::Publish::Row>;
 
   Task<Errno> publishAnswered(kj::Own<File> file);
-  bool mayCarryAccess(InodeId ino);
   kj::Promise<void> accessSent(InodeId ino);  // unless the commit carries it
   // These REQUIRE the commit lock, and are awaited through their guard.
   Task<Errno> syncStores(LeaseGuard& guard);

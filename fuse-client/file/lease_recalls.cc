@@ -37,8 +37,8 @@ LeaseRecalls::LeaseRecalls(Env& env, Session& session, StorageClient& storage, K
       tasks_(tasks) {}
 
 void LeaseRecalls::decline(InodeId ino, uint64_t sequence) {
-  // A grant that nobody here wants goes back at once: unacknowledged it would be recalled only after
-  // a whole period. What the same grant is used for already (by an acquire that overtook) stays.
+  // A grant that nobody here wants goes back at once, so that others need not recall it. It stays
+  // if an acquire has overtaken it and uses the same grant.
   KJ_IF_MAYBE(file, files_.find(ino)) {
     if (file->held() && file->leaseSequence() == sequence) return;
   }

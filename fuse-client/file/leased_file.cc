@@ -1,6 +1,5 @@
 #include "fuse-client/file/leased_file.h"
 
-#include "common/cluster/versions.h"
 #include "fuse-client/file/rows.h"
 
 namespace dfs {
@@ -75,7 +74,6 @@ void LeasedFile::unlock() {
 
 void LeasedFile::beginChange(Growth* growth) {
   ++file_->changes_;
-  file_->contents_.map().setTracksHoles(supports(metadata_.view().format, Feature::SHARED_UNITS));
   if (growth != nullptr) growth->goesOn(*file_);
 }
 

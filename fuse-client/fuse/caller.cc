@@ -118,7 +118,7 @@ CallerRights ProcCallerStatus::rights(int32_t tid) {
   rights.capabilities = strtoull(capabilities, nullptr, 16);
   if (rights.capabilities != 0 || uid == 0) {
     rights.scope = namespaces_.scopeOf(tid, rights.capabilities);
-    // For a name server that ignores the scope: whether set-id bits stay, the kernel leaves to us.
+    // FuseOps::trustKernelForRoot() must not widen this one, because the kernel leaves it to us.
     if (rights.scope->isConfined) rights.capabilities &= ~bitOf(Capability::FSETID);
   }
   auto groups = field(text, "Groups");

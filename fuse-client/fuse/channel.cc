@@ -38,10 +38,10 @@ constexpr uint64_t kDirectIoAllowMmap = uint64_t(1) << 36;
 constexpr uint64_t kInitFlagsWanted = FUSE_HANDLE_KILLPRIV_V2 | FUSE_PARALLEL_DIROPS |
                                       FUSE_INIT_EXT | kDirectIoAllowMmap | kHasSyncfs;
 // libfuse 3.17 passes HANDLE_KILLPRIV on and 3.14 does not. Its V2 supersedes it.
-// A mount that an older program has started keeps running without SYNCFS.
+// A mount that release 0.12.0 has started keeps running without SYNCFS.
 constexpr uint64_t kInitFlagsOptional = FUSE_HANDLE_KILLPRIV | kHasSyncfs;
-// This bit is saved with the flags of a mount on a block device. Older programs would confuse its
-// device number with another mount's, and the unknown bit makes them refuse to take it over.
+// This bit is saved with the flags of a mount on a block device. Release 0.12.0 would confuse its
+// device number with another mount's, and the unknown bit makes it refuse to take the mount over.
 constexpr uint64_t kSavedOnBlockDevice = uint64_t(1) << 63;
 
 thread_local RequestLog* requestLog = nullptr;  // libfuse gives these hooks no context of their own

@@ -65,8 +65,7 @@ Task<void> FuseOps::getxattr(Request& r, InodeId ino, std::string name, size_t r
     if (description_.size() > room) co_return r.error(Errno::RANGE);
     co_return r.data(dataOf(description_));
   }
-  if (ino == vfs_.root() &&
-      (name == kStatisticsName || name == kStatisticsOldName || name == kLockHoldersName)) {
+  if (ino == vfs_.root() && (name == kStatisticsName || name == kLockHoldersName)) {
     auto mount = statistics();
     if (name == kLockHoldersName) co_await addLockHolders(mount, r.context().uid);
     auto text = toJson(mount);

@@ -34,7 +34,6 @@ Task<Outcome<Integrity>> IntegrityClient::ask(InodeId file, Depth depth) {
   };
   do {
     auto answer = co_await askChecked<schema::Session::CheckFileResults>(metadata_, make);
-    if (answer.err() == Errno::NOT_SUP) break;
     if (!answer.ok()) co_return answer.err();
     if (answer->getIntegrity() == Told::LOST) co_return Integrity::LOST;
     if (answer->getIntegrity() != Told::WHOLE) result = Integrity::UNAVAILABLE;
@@ -46,7 +45,6 @@ Task<Outcome<Integrity>> IntegrityClient::ask(InodeId file, Depth depth) {
 Task<Outcome<bool>> IntegrityClient::askSuspicion() {
   auto make = [](schema::Session::Client& session) { return session.suspectsLossRequest(); };
   auto answer = co_await askChecked<schema::Session::SuspectsLossResults>(metadata_, make);
-  if (answer.err() == Errno::NOT_SUP) co_return false;
   if (!answer.ok()) co_return answer.err();
   co_return answer->getSuspectsLoss();
 }

@@ -7,17 +7,6 @@
 
 namespace dfs {
 
-Task<Outcome<uint32_t>> OffsiteClient::askFormat(Caller caller) {
-  auto make = [&caller](schema::Session::Client& session) {
-    auto request = session.metadataFormatRequest();
-    toWire(caller, request.initCredentials());
-    return request;
-  };
-  auto answer = co_await askChecked<schema::Session::MetadataFormatResults>(metadata_, make);
-  if (!answer.ok()) co_return answer.err();
-  co_return answer->getFormat();
-}
-
 kj::Promise<Outcome<OffsiteRecords>> OffsiteClient::records(Caller caller) {
   using Results = schema::Session::OffsiteResults;
   auto make = [caller = kj::mv(caller)](schema::Session::Client& session) {

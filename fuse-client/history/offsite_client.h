@@ -15,9 +15,6 @@ class OffsiteClient final : public Offsite {
   KJ_DISALLOW_COPY(OffsiteClient);
 
   kj::Promise<Outcome<OffsiteRecords>> records(Caller caller) override;
-  kj::Promise<Outcome<uint32_t>> metadataFormat(Caller caller) override {
-    return soft_(askFormat(kj::mv(caller)));
-  }
   kj::Promise<Outcome<std::vector<PathSettings>>> settingsBelow(InodeId directory,
                                                                 Caller caller) override {
     return soft_(askSettings(directory, kj::mv(caller)));
@@ -32,7 +29,6 @@ class OffsiteClient final : public Offsite {
  private:
   using Fill = kj::Function<void(schema::OffsiteChange::Builder)>;
   Task<Outcome<std::vector<PathSettings>>> askSettings(InodeId directory, Caller caller);
-  Task<Outcome<uint32_t>> askFormat(Caller caller);
   Task<Outcome<Evicted>> ask(Caller caller, Fill fill, bool force);
   Task<Errno> change(Caller caller, Fill fill, bool force = false);
 

@@ -103,8 +103,6 @@ Task<Outcome<KeepRule>> askKeeping(MetadataClient& metadata, InodeId directory,
         return request;
       });
   if (!answer.ok()) co_return answer.err();
-  // An older name server ignores the request.
-  if (set && set->enforced.value_or(false) && !answer->getEnforced()) co_return Errno::NOT_SUP;
   co_return KeepRule{answer->getDays(),      answer->getMinAge(),
                      answer->getInherited(), timeOfNanos(answer->getSince()),
                      answer->getEnforced(),  answer->getEnforcedAbove()};

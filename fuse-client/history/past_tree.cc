@@ -143,11 +143,7 @@ Task<PastTree::Answer> PastTree::send(Place place, Wanted wanted) {
         request.setRoot(place.root.value);
         request.setSnapshot(place.snapshot);
         if (place.snapshot == kByLabel) request.setSnapshotName(dataOf(place.label));
-        if (wanted.opener == nullptr) return request;
-        toWire(*wanted.opener, request.initOpener());
-        // An older name server would let a container's capabilities count everywhere.
-        if (wanted.opener->scope.value_or(CapabilityScope()).isConfined)
-          request.getOpener().setCapabilities(0);
+        if (wanted.opener != nullptr) toWire(*wanted.opener, request.initOpener());
         return request;
       });
 }
@@ -168,8 +164,7 @@ Task<Outcome<Attr>> PastTree::enter(Place place) {
     co_return nodes_.at(ino).attr;
   }
   auto answer = co_await ask(place, {});
-  if (!answer.ok()) co_return answer.err() == Errno::NOT_SUP ? Errno::NO_ENT : answer.err();
-  if (place.snapshot != 0 && answer->getSnapshot() == 0) co_return Errno::NO_ENT;  // an old server
+  if (!answer.ok()) co_return answer.err();
   place.snapshot = answer->getSnapshot();
   co_return count(place, answer->getAttr());
 }
@@ -284,7 +279,7 @@ Task<Outcome<std::vector<Listing>>> PastTree::readdir(InodeId ino, uint64_t cook
   }
   if (node->place.at == kNoTime) {
     auto err = co_await listSnapshots(ino, *node, cookie, entriesMax, list);
-    if (err != Errno::OK && err != Errno::NOT_SUP) co_return err;
+    if (err != Errno::OK) co_return err;
     co_return kj::mv(list);
   }
   auto dots = list.size();

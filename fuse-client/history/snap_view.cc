@@ -118,8 +118,8 @@ Task<SnapView::Page> SnapView::listStored(InodeId stored, uint64_t cookie, uint3
   auto parent = co_await snaps_.parentOf(stored);
   if (parent.ok() && !listsAsWalker(*parent, caller, cookie)) {
     auto snapshots = co_await askSnapshots(metadata_, *parent, std::nullopt);
-    if (!snapshots.ok() && snapshots.err() != Errno::NOT_SUP) co_return snapshots.err();
-    if (snapshots.ok() && !snapshots->empty())
+    if (!snapshots.ok()) co_return snapshots.err();
+    if (!snapshots->empty())
       co_return co_await listMerged(stored, *parent, kj::mv(*snapshots), cookie, entriesMax);
   }
   auto page = co_await snaps_.readdir(stored, cookie, entriesMax, attrs);

@@ -24,10 +24,6 @@ std::vector<SnapshotSchedule> schedulesOf(capnp::List<schema::SnapshotSchedule>:
   return all;
 }
 
-Errno errorOfHoldChange(Errno err) {
-  return err == Errno::INVAL ? Errno::NOT_SUP : err;  // an older name server does not know it
-}
-
 Task<SnapshotPage> askSnapshotPage(MetadataClient& metadata, InodeId directory,
                                    std::optional<Caller> below, uint64_t after) {
   return askChecked<schema::Session::SnapshotsResults>(
@@ -119,9 +115,7 @@ kj::Promise<Errno> SnapshotClient::remove(uint64_t id, Caller caller, bool force
 
 kj::Promise<Errno> SnapshotClient::setHold(uint64_t id, bool onHold, Caller caller) {
   auto fill = [id, onHold](auto to) { onHold ? to.setHold(id) : to.setRelease(id); };
-  return errorOfChange(change(InodeId(), kj::mv(caller), kj::mv(fill))).then([](Errno err) {
-    return errorOfHoldChange(err);
-  });
+  return errorOfChange(change(InodeId(), kj::mv(caller), kj::mv(fill)));
 }
 
 kj::Promise<Errno> SnapshotClient::schedule(InodeId directory, SnapshotSchedule schedule,
@@ -213,7 +207,7 @@ class SnapshotClient::Pin final : public SnapshotPin {
         directory_, caller_, [this](auto to) { describe(to.initPin()); },
         std::exchange(rollsBack_, {}));
     return sent.then([this](Changed&& answer) -> Outcome<Time> {
-      if (!answer.ok()) return errorOfHoldChange(answer.err());
+      if (!answer.ok()) return answer.err();
       handle_ = answer->getPin();
       return fromWire(answer->getCreated().getCreated());
     });
@@ -222,7 +216,7 @@ class SnapshotClient::Pin final : public SnapshotPin {
   kj::Promise<Errno> release() override {
     kj::Promise<Changed> sent =
         client_.send(directory_, caller_, [this](auto to) { describe(to.initUnpin()); });
-    return sent.then([](Changed&& answer) { return errorOfHoldChange(answer.err()); });
+    return sent.then([](Changed&& answer) { return answer.err(); });
   }
 
  private:

@@ -72,7 +72,7 @@ Task<Moment> AnsweredCommands::sendAgain(Env& env, schema::Session::Client serve
     auto tried = co_await attempt(withTimeout(env, kSessionLeaseMs, kj::mv(sent)));
     KJ_IF_MAYBE(failure, tried.failure) {
       if (mayRetry(*failure)) kj::throwFatalException(kj::mv(*failure));
-      break;
+      break;  // The name servers of release 0.12.0 lack this call.
     }
     auto& answer = KJ_ASSERT_NONNULL(tried.value);
     if (answer.getErr() != Errno::OK && answer.getErr() != Errno::INVAL)

@@ -20,7 +20,7 @@ class BlockIdCache {
   BlockIdSupply& supply(BlockIdSupply::Kind kind);
   void discard(std::vector<BlockId> blocks);
   // Written, and never to be published: the name server deletes those that no row names. Else they would take room until the session
-  // ends (R3), as they do with an older one.
+  // ends (R3).
   uint64_t blocksDiscarding(StoragePolicy policy = {}) const;
   // Not acknowledged yet, on stores that the policy may use.
 

@@ -38,7 +38,7 @@ kj::Promise<Outcome<BlockIdSupply::Fresh>> BlockIdSupply::nextForSmallFile() {
 }
 
 Task<void> BlockIdSupply::fetchRuns() {
-  // The name server chooses the chains with a first, small allotment. An older one spreads the second over all chains.
+  // The name server chooses the chains with a first, small allotment.
   auto era = session_.era();
   std::vector<uint32_t> chains;
   auto ask = [this, &chains](schema::Session::Client& session) {

@@ -16,9 +16,8 @@ class ConditionalCommands {
       : session_(session), mutations_(mutations) {}
 
   Task<Outcome<VersionChanges>> apply(schema::Command::Reader command, Precondition precondition);
-  // CHANGED: the precondition does not hold. Below format 11 it is checked here, just before the
-  // command. IO: the session has ended first, and the command may be sent again. No versions: the
-  // reply was lost with the session. `command` outlives the task.
+  // CHANGED: the precondition does not hold. IO: the session has ended first, and the command may
+  // be sent again. No versions: the reply was lost with the session. `command` outlives the task.
 
   struct State {
     uint64_t version = 0;  // 0: it does not exist
@@ -29,9 +28,6 @@ class ConditionalCommands {
   Task<std::optional<std::set<uint64_t>>> appliedRequests(SessionId ended);  // none: unknown
 
  private:
-  Task<Outcome<VersionChanges>> check(schema::Command::Reader command, Precondition precondition);
-  Task<InodeId> lookup(InodeId directory, capnp::Data::Reader name);  // 0: nothing
-
   Session& session_;
   Mutations& mutations_;
 };

@@ -159,7 +159,7 @@ void ListAhead::fetchMore() {
 }
 
 bool ListAhead::mayFetch() {
-  return cache_.valid() && !oplog_.isReplaying() && failedOn_ != session_.connection();
+  return cache_.valid() && !oplog_.isReplaying();
 }
 
 Task<std::optional<capnp::Response<ListAhead::Results>>> ListAhead::askTrees(
@@ -183,7 +183,6 @@ Task<std::optional<capnp::Response<ListAhead::Results>>> ListAhead::askTrees(
   KJ_IF_MAYBE(answer, tried.value) {
     if (answer->getErr() == Errno::OK) co_return kj::mv(*answer);
   }
-  failedOn_ = session_.connection();
   co_return std::nullopt;
 }
 

@@ -75,7 +75,6 @@ class ListAhead {
   uint32_t restsFor_ = 0;      // listings, because enough is ready
   std::vector<InodeId> fetching_;
   Signal replied_;
-  std::optional<uint64_t> failedOn_;  // the connection, as to an older name server
 };
 
 }  // namespace dfs

@@ -39,7 +39,7 @@ class MetadataClient {
 
 template <typename Results, typename Make>
 Task<Outcome<capnp::Response<Results>>> askChecked(MetadataClient& metadata, Make make) {
-  // The answer's error as a value. NOT_SUP from a name server that does not know the call.
+  // It returns the reply's error, or the call's failure, as a value.
   auto tried =
       co_await attempt(kj::Promise<capnp::Response<Results>>(metadata.ask<Results>(kj::mv(make))));
   KJ_IF_MAYBE(failure, tried.failure) co_return errnoOf(*failure);

@@ -31,7 +31,8 @@ class MetadataReplay {
  private:
   // The steps that these take outlive their tasks.
   Task<void> dropApplied();
-  Task<size_t> guessApplied();  // how many steps, for a name server that does not know
+  // It counts the applied steps when the name server has no record of the session.
+  Task<size_t> guessApplied();
   Task<void> drop(Step& step, bool isLastOfSubject);  // a removal or a rename
   Task<Errno> repeat(Step& step);
   Task<bool> hasLockPassed(InodeId subject);

@@ -6,7 +6,6 @@ namespace dfs {
 namespace {
 
 constexpr uint32_t kCommandWords = 64;  // that most take: thousands may wait
-constexpr uint64_t kGrantsWaitMs = 2;   // for a command that takes them along
 
 bool isTriedAgain(Errno err) {
   // It was refused and has changed nothing.
@@ -44,7 +43,7 @@ Task<void> Mutations::sendNotes() {
   auto sent = kj::heapArrayBuilder<kj::Promise<void>>((notes_.size() + kNotesPerCommandMax - 1) /
                                                       kNotesPerCommandMax);
   while (!sent.isFull()) {
-    // An empty list of accesses changes nothing, and every name server takes it.
+    // An empty list of accesses changes nothing.
     auto message = kj::heap<capnp::MallocMessageBuilder>(kCommandWords);
     auto command = message->initRoot<schema::Command>();
     command.initCredentials();
@@ -143,7 +142,6 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
   toWire(mine->id(), command.initRequest());
   auto forgot = change->forgot();
   if (directoryTimeouts_.ending()) co_await directoryTimeouts_.ended();
-  auto granted = session_.leader().takesGranted ? std::exchange(grants_, {}) : std::vector<Grant>();
   DirectoryLeases::Question question(leases_, command,
                                      writeBehind_.allowed() && order == Order::AFTER_ALL);
 
@@ -160,11 +158,6 @@ Task<void> Mutations::mutate(kj::Own<capnp::MallocMessageBuilder> message,
     request.setWantsParent(question.wantsParent());
     auto list = request.initForgot(static_cast<uint32_t>(forgot.size()));
     for (uint32_t i = 0; i < list.size(); ++i) list.set(i, forgot[i].value);
-    auto grants = request.initGranted(static_cast<uint32_t>(granted.size()));
-    for (uint32_t i = 0; i < grants.size(); ++i) {
-      grants[i].setIno(granted[i].ino.value);
-      grants[i].setSequence(granted[i].sequence);
-    }
     auto sent = std::exchange(joinsQueue, false)
                     ? kj::Promise<ApplyResponse>(sender_.sendBehindQueue(client, kj::mv(request)))
                     : sender_.send(client, kj::mv(request));
@@ -245,40 +238,10 @@ void Mutations::takeGrant(schema::Session::ApplyResults::Reader answer, bool isW
   InodeId ino(answer.getAttr().getIno());
   if (answer.getAttr().getKind() == schema::Kind::DIRECTORY) {
     leases_.adopt(answer.getAttr(), grant.getSequence());
-    acknowledge(ino, grant.getSequence(), true);
   } else if (!isWanted) {
-    // Whoever asked has gone: nobody would ever acknowledge the grant, or give it back.
+    // The caller has gone, so nobody else would give the lease back.
     KJ_ASSERT_NONNULL(listener_).grantAbandoned(ino, grant.getSequence());
   }
-}
-
-void Mutations::acknowledge(InodeId ino, uint64_t sequence, bool canWait) {
-  if (oplog_.isNew(ino)) return;  // it was given here, not there
-  if (session_.leader().sendsEarlyRecalls) return;
-  if (!canWait || !session_.leader().takesGranted) {
-    tasks_.add(sendGrant({ino, sequence}));
-    return;
-  }
-  grants_.push_back({ino, sequence});
-  if (!std::exchange(sendingGrants_, true)) tasks_.add(sendGrantsLater());
-}
-
-Task<void> Mutations::sendGrantsLater() {
-  while (!grants_.empty()) {
-    co_await session_.clock().timer().afterDelay(kGrantsWaitMs * kj::MILLISECONDS);
-    for (auto grant : std::exchange(grants_, {})) tasks_.add(sendGrant(grant));
-  }
-  sendingGrants_ = false;
-}
-
-Task<void> Mutations::sendGrant(Grant grant) {
-  // The answer has nothing to say: with a newer grant it is of no account.
-  co_await session_.ask<schema::Session::GrantedResults>([grant](schema::Session::Client& session) {
-    auto request = session.grantedRequest();
-    request.setIno(grant.ino.value);
-    request.setSequence(grant.sequence);
-    return request;
-  });
 }
 
 }  // namespace dfs

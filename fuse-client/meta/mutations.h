@@ -1,5 +1,5 @@
 #pragma once
-// Metadata changes: applies each exactly once, whatever happens to the connection, and acknowledges the leases that replies grant.
+// Metadata changes: applies each exactly once, whatever happens to the connection.
 //
 // Thread: the loop's. Owner: Client.
 // Invariant: a mutation keeps its request id, and is retried until it is answered or its session has ended, even if its caller has gone.
@@ -34,16 +34,8 @@ class Mutations {
   FileNotes& notes() { return notes_; }  // apply() takes them along
   Task<void> sendNotes();                // those that wait now. They are dropped if that fails
 
-  void acknowledge(InodeId ino, uint64_t sequence, bool canWait);
-  // A grant (G5). canWait: for the next command, which takes it along, but for 2 ms at most.
-  void sessionEnded() { grants_.clear(); }
-
  private:
   enum class Order { AFTER_ALL, ANY };  // relative to the OpLog
-  struct Grant {
-    InodeId ino;
-    uint64_t sequence;
-  };
 
   kj::Promise<Applied> start(kj::Own<capnp::MallocMessageBuilder> message,
                              kj::Maybe<uint64_t> onlyEra);
@@ -56,8 +48,6 @@ class Mutations {
                     kj::Own<MetadataCache::Change> change, kj::Maybe<uint64_t> onlyEra, Order order,
                     kj::Own<kj::PromiseFulfiller<Applied>> fulfiller);
   void takeGrant(schema::Session::ApplyResults::Reader answer, bool isWanted);
-  Task<void> sendGrantsLater();
-  Task<void> sendGrant(Grant grant);
 
   Session& session_;
   KernelTimeouts& directoryTimeouts_;
@@ -69,8 +59,6 @@ class Mutations {
   kj::TaskSet& tasks_;
   CommandSender sender_{session_, oplog_};
   FileNotes notes_{session_.clock()};
-  std::vector<Grant> grants_;  // to be acknowledged with the next command
-  bool sendingGrants_ = false;
 };
 
 }  // namespace dfs

@@ -57,10 +57,6 @@ bool isTarget(capnp::Data::Reader target) {
          std::find(target.begin(), target.end(), 0) == target.end();
 }
 
-bool isUnsureOfSetGid(const Rights& by, uint32_t mode) {
-  return by.scope && (mode & kSetGid) != 0;  // the name server may ignore the scope
-}
-
 bool mayChown(const Rights& by, const InodeState& inode, schema::Setattr::Reader r) {
   auto set = r.getSet();
   if (!set.getUid() && !set.getGid()) return true;
@@ -175,7 +171,6 @@ kj::Maybe<Prediction> Predictor::create(const Rights& by, schema::Create::Reader
       (link && !isTarget(r.getTarget()))) {
     return nullptr;
   }
-  if (isUnsureOfSetGid(by, r.getMode())) return nullptr;
   KJ_IF_MAYBE(around, writable(by, InodeId(r.getParent()), now)) {
     bool absent =
         cache_.lookup(around->ino, textOf(r.getName())).orDefault(kRootInode) == InodeId();
@@ -314,7 +309,6 @@ kj::Maybe<Prediction> Predictor::setattr(const Rights& by, schema::Setattr::Read
         fromWire(r.getAtime()).nsec < 1'000'000'000 && fromWire(r.getMtime()).nsec < 1'000'000'000;
     // Of a file the set-id bits go at once and for good: who is about to write to it must not find them after a power cut.
     bool refused = set.getMode() && old->getKind() == schema::Kind::SYMLINK;
-    refused = refused || isUnsureOfSetGid(by, r.getMode());
     if (!by.owns(state) || !mayChown(by, state, r) || !times || refused || isSetIdFile(*old))
       return nullptr;
     setModeAndOwner(by, r, old->getKind() == schema::Kind::DIRECTORY, state);
@@ -337,7 +331,6 @@ kj::Maybe<Prediction> Predictor::setxattr(const Rights& by, schema::Setxattr::Re
   KJ_IF_MAYBE(old, own(InodeId(r.getIno()))) {
     auto state = stateOf(*old);
     bool refused = old->getKind() == schema::Kind::SYMLINK || (r.getCreate() && r.getReplace());
-    refused = refused || isUnsureOfSetGid(by, state.mode);
     if (!by.owns(state) || refused || old->getXattrs() || isSetIdFile(*old)) return nullptr;
     auto foreseen = newAnswer(InodeId(r.getIno()));
     auto answer = foreseen.message->getRoot<schema::Session::ApplyResults>();

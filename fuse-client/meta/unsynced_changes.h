@@ -49,7 +49,7 @@ class UnsyncedChanges {
 
   void save(schema::ClientState::Builder to) const;  // only the losses
   void restore(schema::ClientState::Reader from);
-  // A crashed process or an older program leaves only a log position. All inodes that the kernel knows count as changed there.
+  // A crashed process leaves only a log position. All inodes that the kernel knows count as changed there.
   void recordIn(Recorder recorder) { recorder_ = recorder; }
 
  private:

@@ -128,7 +128,7 @@ CrashedMount::CrashedMount(WorkerRestart restart) {
   RecoveryRecords records(kj::mv(fds[RecoveryFd::TABLE]));
   KJ_REQUIRE(records.has(RecordKind::MOUNT, 0), "the crashed process has left no state");
 
-  OutgoingState outgoing(true);
+  OutgoingState outgoing;
   auto to = outgoing.get();
   auto constant = records.get<schema::MountState>(RecordKind::MOUNT);
   to.setOptions(constant.getOptions());

@@ -189,9 +189,8 @@ void Mount::replyOnWorkers() {
 }
 
 bool Mount::mountOnLoopDevice() {
-  // Older programs do not recognize such a mount, and a read-only one has nothing to sync.
-  if (geteuid() != 0 || vfs_->isReadOnly() ||
-      !supports(vfs_->metadataFormat(), Feature::BLOCK_DEVICE_MOUNTS) ||
+  // Release 0.12.0 does not recognize such a mount, and a read-only one has nothing to sync.
+  if (geteuid() != 0 || vfs_->isReadOnly() || !isFinalized(vfs_->metadataFormat()) ||
       std::ranges::count(options_.fuseOptions, "auto_unmount") != 0 || !syncNeedsBlockDevice())
     return false;
   auto options = options_;
@@ -365,7 +364,7 @@ Task<void> Mount::remount(std::string program, int requester) {
   KJ_REQUIRE(access(program.c_str(), X_OK) == 0, "the new program cannot be started", program,
              strerror(errno));
   co_await predecessorEnded();
-  OutgoingState trial(recovers());
+  OutgoingState trial;
   toWire(options_, trial.get().initOptions());
   channel_.save(trial.get().initFuse());
   Pause pause(env_, vfs_->transfer(), ops_, channel_, *invalidator_);
@@ -379,7 +378,7 @@ void Mount::replaceProgram(const std::string& program, int requester) {
   KJ_REQUIRE(cacheDirectory_.get() == nullptr || !cacheDirectory_->hangs(),
              "the disk of its cache does not answer", options_.cacheDirectory);
   KJ_LOG(INFO, "remounting", program);
-  OutgoingState state(recovers());
+  OutgoingState state;
   auto saved = state.get();
   toWire(options_, saved.initOptions());
   state.pass(options_.embeddedLock);
@@ -402,7 +401,7 @@ void Mount::replaceProgram(const std::string& program, int requester) {
 }
 
 void Mount::checkTakeover(schema::MountState::Reader trial) {
-  if (trial.hasFuse()) channel_.checkRestore(trial.getFuse());
+  channel_.checkRestore(trial.getFuse());
 }
 
 void Mount::restore(schema::MountState::Reader saved) {

@@ -14,11 +14,9 @@ kj::Promise<Outcome<LimitListing>> LimitClient::list(Caller caller) {
   return soft_(askChecked<Results>(metadata_, kj::mv(make)))
       .then([](Outcome<capnp::Response<Results>>&& answer) -> Outcome<LimitListing> {
         if (!answer.ok()) return answer.err();
-        LimitListing all{{}, {}, fromWire(answer->getNow())};
+        LimitListing all{{}, fromWire(answer->getNow())};
         for (auto one : answer->getEntries())
           all.entries.push_back({fromWire(one.getLimit()), one.getHasClients()});
-        for (auto one : answer->getOlderClients())
-          all.olderClients.push_back({one.getMachine().cStr(), one.getWhat().cStr()});
         return all;
       });
 }

@@ -50,7 +50,6 @@ kj::Promise<Outcome<DirectoryPolicy>> PolicyClient::nearest(InodeId directory) {
   };
   return soft_(askChecked<schema::Session::NearestPolicyResults>(metadata_, make))
       .then([](auto&& answer) -> Outcome<DirectoryPolicy> {
-        if (answer.err() == Errno::NOT_SUP) return DirectoryPolicy{{}, {}, {}, 0, 0, true};
         if (!answer.ok()) return answer.err();
         return directoryPolicyOf(answer->getPolicy());
       });
@@ -70,8 +69,7 @@ Task<Outcome<std::vector<DirectoryPolicy>>> PolicyClient::listAll(InodeId direct
   };
   auto err = co_await askPages<schema::Session::PoliciesResults>(metadata_, directory,
                                                                  kj::mv(caller), make, take);
-  bool predatesPolicies = err == Errno::NOT_SUP && all.empty();
-  if (err != Errno::OK && !predatesPolicies) co_return err;
+  if (err != Errno::OK) co_return err;
   co_return kj::mv(all);
 }
 
@@ -84,9 +82,8 @@ kj::Promise<Outcome<PolicyPlan>> PolicyClient::plan(InodeId directory,
     return request;
   };
   return soft_(askChecked<schema::Session::PlanPolicyResults>(metadata_, make))
-      .then([cold](auto&& answer) -> Outcome<PolicyPlan> {
+      .then([](auto&& answer) -> Outcome<PolicyPlan> {
         if (!answer.ok()) return answer.err();
-        if (cold.value_or(ColdRule()) && !answer->hasCold()) return Errno::NOT_SUP;
         return PolicyPlan{fromWire(answer->getPolicy()),     fromWire(answer->getBefore()),
                           fromWire(answer->getAfter()),      fromWire(answer->getCold()),
                           fromWire(answer->getColdBefore()), fromWire(answer->getColdAfter()),
@@ -107,19 +104,8 @@ kj::Promise<Errno> PolicyClient::set(InodeId directory, std::optional<StoragePol
     if (cold.expected) toWire(*cold.expected, request.getSet().initExpectedCold());
     return request;
   };
-  bool needsCold = policy && cold.rule.value_or(ColdRule());
-  auto send = [this, needsCold, make = kj::mv(make)]() -> kj::Promise<Errno> {
-    return soft_(askChecked<schema::Session::SetPolicyResults>(metadata_, make))
-        .then([needsCold](auto&& answer) {
-          return answer.ok() && needsCold && !answer->getKnowsCold() ? Errno::NOT_SUP
-                                                                     : answer.err();
-        });
-  };
-  if (!needsCold) return send();
-  // An older name server would set the policy without the rule.
-  return plan(directory, policy, cold.rule).then([send = kj::mv(send)](auto&& planned) {
-    return planned.ok() ? send() : kj::Promise<Errno>(planned.err());
-  });
+  return soft_(askChecked<schema::Session::SetPolicyResults>(metadata_, kj::mv(make)))
+      .then([](auto&& answer) { return answer.err(); });
 }
 
 // --- files ---

@@ -12,7 +12,7 @@ constexpr uint64_t kUnreservedHoleBytesMax = 16U << 20;
 constexpr size_t kListStemBytesMax = 200;  // so that recoveredName() cuts nothing off
 
 bool isScattered(const Contents& contents) {
-  // Then a copy may count far more than was reserved: whole units, and before format 9 holes too.
+  // A copy of scattered writes may count far more than was reserved, because it takes whole units.
   uint64_t blockBytes = contents.map().blockBytes(), holes = 0;
   std::map<uint64_t, uint64_t> ends;
   for (size_t at = 0; at < contents.journal().size();) {

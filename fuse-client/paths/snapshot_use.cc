@@ -12,7 +12,6 @@ Task<Errno> SnapshotUse::begin(HeldInode source, InodeId rollsBack) {
   pin_ = host_.vfs().snapshots().newPin(source->ino, caller_, rollsBack);
   if (pin_.get() == nullptr) co_return Errno::OK;
   auto taken = co_await pin_->acquire();
-  if (taken.err() == Errno::NOT_SUP) co_return Errno::OK;
   if (taken.err() == Errno::NO_ENT) co_return Errno::STALE;
   if (taken.err() == Errno::OVERFLOW) co_return Errno::BUSY;
   if (!taken.ok()) co_return taken.err();

@@ -16,7 +16,7 @@ class SnapshotUse {
   KJ_DISALLOW_COPY(SnapshotUse);
 
   Task<Errno> begin(HeldInode source, InodeId rollsBack = {});  // as in Snapshots::newPin()
-  // Call it once. It does nothing outside snapshots, or if the name server is too old for pins.
+  // Call it once. It does nothing outside snapshots.
   // STALE: the snapshot was removed. BUSY: too many pins.
   kj::Promise<void> end();  // afterwards the snapshot can be removed
   std::optional<Time> taken() const { return taken_; }

@@ -25,7 +25,7 @@ Task<void> tell(Env* env, std::vector<std::string> nameservers, GroupMemory memo
       if (answer->getErr() != Errno::NOT_LEADER) co_return;
     }
     KJ_IF_MAYBE(e, tried.failure) {
-      if (!mayRetry(*e)) co_return;  // an older name server
+      if (!mayRetry(*e)) co_return;
     }
     peer.disconnect();
     co_await backoff.wait();

@@ -78,8 +78,8 @@ std::string takeVariable(const char* name) {
   return value;
 }
 
-OutgoingState::OutgoingState(bool recovers) {
-  get().setFormat(recovers ? kMountStateFormat : kMountStateFormatWithoutRecovery);
+OutgoingState::OutgoingState() {
+  get().setFormat(kMountStateFormat);
 }
 
 int OutgoingState::pass(int fd) {

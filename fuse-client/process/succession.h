@@ -18,14 +18,14 @@ namespace dfs {
 
 inline constexpr const char* kCheckTakeover = "--check-takeover";
 // dfs-mount then reads a MountState from its standard input, a socket, and writes kCanTakeOver or a
-// sentence back. It has only the options and, except from older releases, the FUSE connection's INIT.
+// sentence back. That state has only the options and the FUSE connection's INIT.
 inline constexpr const char* kCanTakeOver = "ok";
 
 class InheritedState;
 
 class OutgoingState {
  public:
-  explicit OutgoingState(bool recovers);  // the mount option
+  OutgoingState();
   KJ_DISALLOW_COPY(OutgoingState);
 
   schema::MountState::Builder get() { return message_.getRoot<schema::MountState>(); }

@@ -6,7 +6,7 @@
 // They share a stream socket. The worker sends a set of descriptors (sendDescriptors), which
 // replaces its last one. The supervisor sends one byte when no earlier worker has a thread left.
 // It closes the socket once it has let go of the mount, after a set that ends before PROGRAM.
-// A set ends with the program's Libraries, which older supervisors cut short and do not preload.
+// A set ends with the program's Libraries.
 //
 // Thread: main's, before there is any other.
 

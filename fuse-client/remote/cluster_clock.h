@@ -23,7 +23,7 @@ class ClusterClock final : public Clock {
   kj::Timer& timer() override { return own_.timer(); }
   uint64_t bootMs() override { return own_.bootMs(); }
   Time wallTime() override;
-  // This machine's own as long as nothing was told: by an older name server.
+  // It is this machine's own time until told() is first called.
 
  private:
   Clock& own_;

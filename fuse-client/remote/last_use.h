@@ -27,7 +27,7 @@ struct LastUse {
 };
 
 Task<LastUse> askLastUse(Session& session, InodeId ino, WorkOrigin origin);
-// `session` outlives the task. Works with name servers that lack the call: then nothing is known.
+// `session` outlives the task. If the call fails, the result says that nothing is known.
 
 Task<std::string> pathForLog(Session& session, InodeId directory, std::string name);
 

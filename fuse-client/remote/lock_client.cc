@@ -15,7 +15,6 @@ Task<kj::Maybe<Errno>> LockClient::outcomeOf(capnp::RemotePromise<Results> call)
   kj::Promise<Response> sent = kj::mv(call);
   auto tried = co_await attempt(sent.exclusiveJoin(kj::mv(over)));
   KJ_IF_MAYBE(failure, tried.failure) {
-    if (failure->getType() == kj::Exception::Type::UNIMPLEMENTED) co_return Errno::NOT_SUP;
     if (!mayRetry(*failure)) {
       KJ_LOG(ERROR, "the name server cannot answer about a lock", *failure);
       co_return errnoOf(*failure);

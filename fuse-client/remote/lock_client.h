@@ -18,7 +18,7 @@ class LockClient {
   void cancel(uint64_t ticket);
   // The result of lock() says what came of it.
 
-  Task<kj::Maybe<Errno>> delegate(InodeId ino);  // NOT_SUP: an older name server
+  Task<kj::Maybe<Errno>> delegate(InodeId ino);
   Task<kj::Maybe<Errno>> giveBack(InodeId ino, const std::vector<FileLock>& held);
   // Both as lock().
 

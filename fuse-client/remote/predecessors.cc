@@ -21,12 +21,7 @@ Task<Errno> Predecessors::takeOver(schema::Session::Client own, SessionId id,
   fillNumbers(request.initSessions(others.size()), others);
   listener.addInheritedWork(request);
   kj::Promise<capnp::Response<schema::Session::TakeOverResults>> sent = request.send();
-  auto tried = co_await attempt(withTimeout(env_, kSessionLeaseMs, kj::mv(sent)));
-  KJ_IF_MAYBE(failure, tried.failure) {
-    if (mayRetry(*failure)) kj::throwFatalException(kj::mv(*failure));
-    co_return Errno::STALE;
-  }
-  auto& answer = KJ_ASSERT_NONNULL(tried.value);
+  auto answer = co_await withTimeout(env_, kSessionLeaseMs, kj::mv(sent));
   if (answer.getErr() == Errno::OK) listener.tookOver(answer);
   co_return answer.getErr() == Errno::INVAL ? Errno::STALE : answer.getErr();
 }

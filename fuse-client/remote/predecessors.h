@@ -24,7 +24,7 @@ class Predecessors {
   bool awaitTakeover() const { return !holders_.empty(); }
   void addHolder(SessionId own);  // record that before takeOver()
   Task<Errno> takeOver(schema::Session::Client own, SessionId id, SessionListener& listener);
-  // OK: the claims must follow. STALE: it is too late, or the name server is too old. Others: retry.
+  // OK: the claims must follow. STALE: it is too late. Others: retry.
   void takeoverDone() { holders_.clear(); }
   void takeoverFailed(SessionId own);                    // which is given up too
   Task<bool> endAll(schema::NameServer::Client server);  // false: retry

@@ -4,6 +4,8 @@
 #include "common/net/access.h"
 #include "fuse-client/remote/callback.h"
 
+#include <format>
+
 namespace dfs {
 namespace {
 
@@ -14,6 +16,38 @@ uint64_t randomId(Env& env) {
     uint64_t id = env.random.next();
     if (id != 0) return id;
   }
+}
+
+void announceRelease(schema::NameServer::AttachParams::Builder hello) {
+  hello.setVersion(kSessionVersion);
+  hello.setRelease(kRelease);
+  // The name servers of release 0.12.0 read these flags.
+  hello.setOwnsDirectories(true);
+  hello.setFollowsLeader(true);
+  hello.setReservesQuota(true);
+  hello.setChargesHoles(true);
+  hello.setPredictsRestrictions(true);
+  hello.setObeysLimits(true);
+  hello.setKnowsPolicies(true);
+  hello.setDropsNames(true);
+  hello.setTakesAccessTimes(true);
+  hello.setTakesEarlyRecalls(true);
+}
+
+void requireSupportedRelease(schema::NameServer::AttachResults::Reader reply) {
+  auto version = versionOr1(reply.getVersion());
+  if (version > kSessionVersion) {
+    refuseTooNew("what this name server says to clients", version, kSessionVersion,
+                 "install the newer dfs-mount");
+  }
+  // Release 0.12.0 does not name itself, but it sets commitsAccess once its upgrade is finalized.
+  if (reply.getRelease() != 0 || reply.getCommitsAccess()) return;
+  auto why = std::format(
+      "the name servers are older than {}, or their last upgrade was not finalized: "
+      "upgrade them first",
+      kPreviousRelease);
+  kj::throwFatalException(
+      kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::str(why.c_str())));
 }
 
 }  // namespace
@@ -189,30 +223,20 @@ Task<bool> Session::attachOnce() {
   isAttaching_ = true;
   hasWatchers_ = false;  // a hint may overtake the reply
   auto request = nameServer.attachRequest();
+  announceRelease(request);
   request.setRemembers(attachTries_);
   request.setSession(id_.value);
   request.setFresh(fresh_);
   request.setCallback(kj::heap<CallbackServer>(*this));
   request.setHost(options_.host.c_str());
-  request.setOwnsDirectories(true);
-  request.setFollowsLeader(true);
   request.setIsCommand(options_.isCommand);
-  request.setReservesQuota(true);
-  request.setChargesHoles(true);
-  request.setPredictsRestrictions(true);
-  request.setObeysLimits(true);
-  request.setKnowsPolicies(true);
-  request.setDropsNames(true);
-  request.setTakesAccessTimes(true);
   request.setCachedMax(kj::min(options_.cachedMax, UINT32_MAX));
-  request.setTakesEarlyRecalls(true);
   request.setRecoveries(recoveries_);
   if (!options_.programVersion.empty()) request.setProgramVersion(options_.programVersion.c_str());
   // For people; of a long path its end says more.
   auto& what = options_.what;
   bool fits = what.size() <= kWhatBytesMax;
   request.setWhat((fits ? what : "..." + what.substr(what.size() - kWhatBytesMax + 3)).c_str());
-  request.setVersion(kSessionVersion);
   toWire(heard_, request.initHeard());
   request.getHeard().setInGroup(leader_.knowsGroup());
   toWire(cluster_, request.initCluster());
@@ -254,13 +278,9 @@ Task<bool> Session::attachOnce() {
   auto cluster = fromWire(answer.getCluster());
   KJ_REQUIRE(!cluster_ || cluster_ == cluster,
              "the name server belongs to another cluster than before", toString(cluster));
-  auto version = versionOr1(answer.getVersion());
-  if (version > kSessionVersion) {
-    refuseTooNew("what this name server says to clients", version, kSessionVersion,
-                 "install the newer dfs-mount");
-  }
+  requireSupportedRelease(answer);
   cluster_ = cluster;
-  if (answer.hasMoment()) heard_.moveTo(term_ = fromWire(answer.getMoment()));
+  heard_.moveTo(term_ = fromWire(answer.getMoment()));
   auto topBefore = top();
   restrictions_ = fromWire(answer.getRestrictions());
   if (attachCount_ > 0 && top() != topBefore) {
@@ -268,11 +288,8 @@ Task<bool> Session::attachOnce() {
   }
   if (answer.hasRestrictions()) lockout_.arm();
   throttle_.setShares(fromWire(answer.getShares()));
-  leaderFeatures_ = {.takesGranted = answer.getTakesGranted(),
-                     .sendsEarlyRecalls = answer.getSendsEarlyRecalls(),
-                     .ordersLinks = answer.getOrdersLinks(),
-                     .publishesMany = answer.getPublishesMany(),
-                     .commitsAccess = answer.getCommitsAccess()};
+  leaderFeatures_ = {.ordersLinks = answer.getOrdersLinks(),
+                     .publishesMany = answer.getPublishesMany()};
   hasWatchers_ = hasWatchers_ || answer.getHasWatchers();
   ++watchedVersion_;
   delaysNames_ = answer.getDelaysNames();
@@ -287,7 +304,7 @@ Task<bool> Session::attachOnce() {
   sessionView_ = kj::max(sessionView_, answer.getView());
   extendLease(sentMs, answer.getLeaseMs());
   listener_->renewed(sentMs, 0, false);
-  if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
+  clock_.told(fromWire(answer.getNow()));
   capability_ = kj::mv(client);
   lockout_.end();
   if (delaysNames_)
@@ -377,7 +394,7 @@ Task<void> Session::renewFor(uint64_t number, schema::Session::Client client) {
     extendLease(sentMs, answer.getLeaseMs());
     leaderFeatures_.syncsEverything = answer.getSyncsEverything();
     listener_->renewed(sentMs, answer.getDrop(), answer.getRoom());
-    if (answer.hasNow()) clock_.told(fromWire(answer.getNow()));
+    clock_.told(fromWire(answer.getNow()));
     throttle_.setShares(fromWire(answer.getShares()));
     heard_.index = kj::max(heard_.index, answer.getIndex());
     listener_->logSynced(heard_);

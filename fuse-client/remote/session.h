@@ -53,12 +53,9 @@ struct SessionOptions {
 };
 
 struct LeaderFeatures {
-  // As in NameServer.attach and Session.renew. Older name servers lack them.
-  bool takesGranted = false;
-  bool sendsEarlyRecalls = false;
+  // These come from NameServer.attach and Session.renew. A restricted client lacks the first two.
   bool ordersLinks = false;
   bool publishesMany = false;
-  bool commitsAccess = false;
   bool syncsEverything = false;
 };
 

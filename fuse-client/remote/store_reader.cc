@@ -95,12 +95,7 @@ Task<Outcome<kj::Array<kj::byte>>> StoreReader::readFrom(NodeId node, Reading wh
   auto err = answer.getErr();
   if (err != Errno::OK) co_return err;
   if (what.lost) co_return kj::heapArray<kj::byte>(answer.getLost());
-  if (what.map) {
-    if (answer.hasFilled()) co_return kj::heapArray<kj::byte>(answer.getFilled());
-    auto all = kj::heapArray<kj::byte>(what.bytes);
-    memset(all.begin(), 0xff, all.size());
-    co_return kj::mv(all);
-  }
+  if (what.map) co_return kj::heapArray<kj::byte>(answer.getFilled());
   auto data = answer.getData();
   if (data.size() > what.bytes) co_return Errno::CORRUPT;
   auto verify = [offset = what.offset, data, sums = answer.getSums()]() {

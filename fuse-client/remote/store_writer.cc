@@ -1,7 +1,6 @@
 #include "fuse-client/remote/store_writer.h"
 
 #include "common/base/checksum.h"
-#include "common/cluster/versions.h"
 
 namespace dfs {
 namespace {
@@ -23,10 +22,6 @@ kj::Array<uint64_t> sumsOfSpans(const BlockUpdate& update) {
 
 StoreWriter::StoreWriter(Env& env, Session& session, StoreCalls& calls, StoreRoom& room)
     : env_(env), session_(session), calls_(calls), room_(room), sender_(session, calls, window_) {}
-
-bool StoreWriter::sharesUnits() const {
-  return supports(session_.view().format, Feature::SHARED_UNITS);
-}
 
 Task<Outcome<Written>> StoreWriter::write(BlockUpdate update,
                                           std::optional<StoragePolicy> newUnder) {

@@ -21,10 +21,9 @@ class StoreWriter {
   Task<Outcome<Written>> write(BlockUpdate update, std::optional<StoragePolicy> newUnder = {});
   // Its data lives until it resolves. One at a time for a block: the caller's work. REQUIRES: not
   // dropped while somebody may write the block again. NO_SPACE: nothing was done. NO_BLOCK: likewise,
-  // because of lost bytes (B5, H6). NOT_SUP: it is not plain, and plain ones must do its work.
+  // because of lost bytes (B5, H6). NOT_SUP: it met lost data, and plain updates must do its work.
   // newUnder: no row has the block yet, so any chain of that policy would do. Then AGAIN: its chain
   // is down and another serves. The update may still happen, so the block must be given up.
-  bool sharesUnits() const;  // the cluster's format allows `base` and `allocate` (B9)
 
   bool idle() const { return numberingEra_ != session_.era() || window_.underWay() == 0; }
   uint64_t nextRequest() const { return numberingEra_ == session_.era() ? window_.next() : 1; }

@@ -34,15 +34,9 @@ void UpdateSender::fill(schema::Write::Builder write, const Attempt& one) {
 
 kj::Promise<UpdateSender::Reply> UpdateSender::sendOne(Attempt& one) {
   if (!one.update->isPlain()) {
-    return sendBatch({&one}).then(
-        [](std::vector<Reply>&& each) {
-          return each.empty() ? Reply{Errno::IO, {}} : kj::mv(each[0]);
-        },
-        [this, chain = one.update->block.chain(), epoch = one.epoch](kj::Exception&& e) {
-          if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
-          plainOnly_[chain] = epoch;
-          return Reply{Errno::NOT_SUP, {}};
-        });
+    return sendBatch({&one}).then([](std::vector<Reply>&& each) {
+      return each.empty() ? Reply{Errno::IO, {}} : kj::mv(each[0]);
+    });
   }
   ++calls_.counts().calls;
   auto request = one.head.writeRequest();
@@ -70,9 +64,6 @@ kj::Promise<UpdateSender::Reply> UpdateSender::send(const ChainInfo& chain,
                                                     kj::ArrayPtr<const uint64_t> sums,
                                                     uint64_t sequence, bool isFirstTry) {
   auto id = update.block.chain();
-  auto older = plainOnly_.find(id);
-  if (older != plainOnly_.end() && older->second == chain.epoch && !update.isPlain())
-    return Reply{Errno::NOT_SUP, {}};
   auto node = KJ_ASSERT_NONNULL(chain.head());
   bool bulk = update.data.size() > kControlBytesMax;
   bool isBatched = isFirstTry && !bulk;  // what has failed once makes no others wait

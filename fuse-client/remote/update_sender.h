@@ -1,9 +1,9 @@
 #pragma once
 // Sends one attempt of a block update to the head of its chain. Only this class knows the three write RPCs:
 //
-//   write        one plain update; every store has it
-//   writeSmall   a batch of plain updates; a store without it gets them one by one
-//   update       any updates; a store without it gets the plain ones, and the others are NOT_SUP
+//   write        one plain update
+//   writeSmall   a batch of plain updates
+//   update       a batch of updates of any kind
 //
 // Thread: the loop's. Owner: StoreWriter; the constructor's arguments outlive it.
 
@@ -48,7 +48,6 @@ class UpdateSender {
   StoreCalls& calls_;
   const RequestWindow& window_;
   Batcher<std::vector<NodeId>, Attempt, Reply> batches_;  // by path, the head first
-  std::map<ChainId, uint64_t> plainOnly_;  // the epoch in which its head was of an older release
 };
 
 }  // namespace dfs

@@ -39,7 +39,7 @@ class ChangeFeed {
   virtual ~ChangeFeed() noexcept(false) = default;
 
   virtual kj::Promise<Outcome<ChangePage>> read(ChangeQuery query) = 0;
-  // NOT_SUP: the name servers are too old. With a user, ACCESS: the tree cannot be listed; NO_ENT: it is gone.
+  // With a user, ACCESS: the tree cannot be listed; NO_ENT: it is gone.
   struct NewerEntries {
     std::vector<Change> changes;  // WRITTEN for files, else CHANGED
     uint64_t next = 0;            // the following call's cookie; 0: none is needed

@@ -2,7 +2,6 @@
 // Whether files can be read, found out without reading them (J10).
 //
 // Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
-// To a name server that is too old to tell, everything is whole, except after a restore (F13).
 
 #include "fuse-client/vfs/vfs.h"
 

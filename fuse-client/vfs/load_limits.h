@@ -2,8 +2,7 @@
 // Lists and changes the cluster's load limits (docs/design/load.md).
 //
 // Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
-// All calls: PERM unless the caller is an administrator (quotas.h). NOT_SUP: the name servers are
-// too old, or for a change the metadata format is.
+// All calls: PERM unless the caller is an administrator (quotas.h).
 
 #include "common/base/limit_listing.h"
 #include "fuse-client/vfs/vfs.h"
@@ -17,8 +16,8 @@ class LoadLimits {
   virtual kj::Promise<Outcome<LimitListing>> list(Caller caller) = 0;
   virtual kj::Promise<Errno> set(LoadLimit limit, uint32_t forSec, Caller caller) = 0;
   // Replaces the limit of that user or machine; without rates, removes it if there is one.
-  // forSec: 0 is for good; limit.untilSec is ignored. Raises the format if all name servers can read
-  // the new one. INVAL: not LoadLimit::isValid(). OVERFLOW: kLoadLimitsMax.
+  // forSec: 0 is for good; limit.untilSec is ignored.
+  // INVAL: not LoadLimit::isValid(). OVERFLOW: kLoadLimitsMax.
 };
 
 }  // namespace dfs

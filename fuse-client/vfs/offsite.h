@@ -2,8 +2,7 @@
 // What mirrors and backups need of the cluster (docs/design/off-site.md).
 //
 // Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
-// All calls: PERM unless the caller is an administrator (quotas.h). NOT_SUP: the name servers are
-// too old, or for a change the metadata format is.
+// All calls: PERM unless the caller is an administrator (quotas.h).
 
 #include "common/base/offsite.h"
 #include "fuse-client/vfs/past.h"
@@ -27,7 +26,6 @@ class Offsite {
   virtual ~Offsite() noexcept(false) = default;
 
   virtual kj::Promise<Outcome<OffsiteRecords>> records(Caller caller) = 0;
-  virtual kj::Promise<Outcome<uint32_t>> metadataFormat(Caller caller) = 0;
   virtual kj::Promise<Outcome<std::vector<PathSettings>>> settingsBelow(InodeId directory,
                                                                         Caller caller) = 0;
   // What a copy of its files lacks. The directory comes first, with the rule that applies to it.
@@ -35,7 +33,7 @@ class Offsite {
   // REQUIRES for these four: VfsOptions::singleSession, or a receiver could outlive its claim (E4).
   using Evicted = std::vector<std::string>;  // sessions, which may have unsaved work in the tree
   virtual kj::Promise<Outcome<Evicted>> addMirror(MirrorInfo mirror, Caller caller) = 0;
-  // Seals its directory and claims it; raises the format if all name servers can read the new one.
+  // It seals the directory and claims it.
   // EXIST: it is in a mirror, or has one below. PERM: it is the cluster's root. OVERFLOW:
   // kMirrorsMax. BUSY: clients did not return their leases.
   virtual kj::Promise<Errno> claimMirror(InodeId directory, bool force, Caller caller) = 0;

@@ -4,7 +4,7 @@
 //
 // Thread: the loop's. Owner: the Vfs.
 // Calls wait and may be given up as the Vfs's own. The name server checks the caller's rights from `directory` down; how he got there is
-// not its matter. NOT_SUP: it is of a version that has no past.
+// not its matter.
 
 #include "fuse-client/vfs/vfs.h"
 
@@ -90,7 +90,7 @@ class Past {
   virtual kj::Promise<Outcome<KeepRule>> keep(InodeId directory, KeepRule rule, Caller caller) = 0;
   // Answers what holds then. rule.inherited: its own rule goes (INVAL at the cluster's root). PERM: not its owner; or the cluster has no
   // past yet, and only the owner of its root may begin one. NO_SPACE: kKeepRulesMax.
-  // PERM too: it keeps more than an enforced rule above it; or it is enforced, and the caller is no administrator. NOT_SUP: format 14 is needed.
+  // PERM too: it keeps more than an enforced rule above it; or it is enforced, and the caller is no administrator.
 
   virtual kj::Promise<Outcome<Attr>> reach(PastEntry entry) = 0;
   // As a lookup below `.snap`: counts.

@@ -3,8 +3,7 @@
 //
 // Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
 // Whether the user may reach and read `directory` is the caller's to check. All calls: NOT_DIR,
-// STALE; NOT_SUP: the name servers are too old, or for a change the metadata format is. From such
-// name servers nearest(), list() and placement() report that the default applies everywhere.
+// STALE.
 
 #include "common/base/cold_rule.h"
 #include "common/base/storage_policy.h"
@@ -68,7 +67,7 @@ class Policies {
                                  std::optional<StoragePolicy> expected, Caller caller,
                                  ColdChange cold = {}) = 0;
   // Gives the directory a policy of its own, or removes it. It applies to blocks that are written
-  // afterwards. An older format is raised if all name servers can read the new one.
+  // afterwards.
   // CHANGED: `expected` is given, and is not the policy that applies there now. RANGE: the hardware
   // cannot meet the policy, as plan() explains; never for a removal. PERM, BUSY: as of Quotas::set().
   // INVAL: not isValid(). NO_SPACE: kPoliciesMax.

@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
 // Whether the user may reach and read `directory` is the caller's to check. All calls: NOT_DIR,
-// STALE; NOT_SUP: the name servers or the metadata format are too old (`dfs upgrade finalize`).
+// STALE.
 
 #include <map>
 
@@ -52,8 +52,7 @@ class Quotas {
   // is told of other owners. The name server reads all history of the cluster for it.
 
   virtual kj::Promise<Errno> set(InodeId directory, Usage limit, Caller caller) = 0;
-  // Replaces both limits; two zeros remove the quota. A limit may lie below the usage. An older
-  // format is raised if all name servers can read the new one.
+  // Replaces both limits; two zeros remove the quota. A limit may lie below the usage.
   // PERM: not an administrator, who is root or the owner of the cluster's root directory, on an
   // unrestricted machine. INVAL: above kQuotaLimitMax. NO_SPACE: kQuotasMax. BUSY: clients did not
   // return their leases within 20 seconds.

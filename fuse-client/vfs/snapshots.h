@@ -3,8 +3,7 @@
 // `.snap/NAME` in its directory or any below, or through Past::directoryAt() with its name.
 //
 // Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
-// Whether the user may reach `directory` is the caller's to check. All calls: NOT_DIR, STALE;
-// NOT_SUP: the name servers or the metadata format are too old (`dfs upgrade finalize`).
+// Whether the user may reach `directory` is the caller's to check. All calls: NOT_DIR, STALE.
 // quotas.h says who is an administrator.
 
 #include "common/base/cold_rule.h"
@@ -68,8 +67,7 @@ class Snapshots {
 
   virtual kj::Promise<Outcome<SnapshotInfo>> create(InodeId directory, std::string name,
                                                     Caller caller, uint64_t identity = 0) = 0;
-  // Has all that any client had acknowledged before the call, and is durable. For an administrator
-  // an older format is raised if all name servers can read the new one.
+  // The snapshot is durable, and has all that any client had acknowledged before the call.
   // PERM: it takes the directory's owner, and an administrator where a quota or an enforced
   // retention rule applies to any of it.
   // INVAL: no valid file name, or one that reads as a time. EXIST. OVERFLOW: kSnapshotsMax,
@@ -113,7 +111,7 @@ class Snapshots {
   // The name server takes one at once, then at each multiple of the interval since 1970, named
   // like "auto-1h-20260131T120000Z". keep 0 ends the schedule, and leaves its snapshots.
   // PERM: as create(); or another user set it. INVAL: no interval, or above kScheduleKeepMax.
-  // OVERFLOW: kSchedulesMax. AGAIN: before format 8, it would remove a pinned snapshot.
+  // OVERFLOW: kSchedulesMax.
 
   virtual kj::Promise<Outcome<DirectorySettings>> settingsOf(InodeId directory, Time created,
                                                              InodeId root) = 0;

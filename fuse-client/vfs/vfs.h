@@ -139,7 +139,7 @@ struct LockBlocker {
   // The holder of a lock, for people.
   uint32_t uid = kUnknownUid;
   uint32_t pid = 0;
-  std::string host;  // empty: the name server is too old to tell
+  std::string host;  // It is empty if the name server does not know it.
 };
 
 struct ReadHow {
@@ -338,7 +338,7 @@ class Vfs {
                                     std::string toName, uint32_t flags, Caller caller,
                                     Precondition precondition = {}) = 0;
   // flags: RENAME_NOREPLACE 1, RENAME_EXCHANGE 2, RENAME_WHITEOUT 4; others INVAL.
-  // CHANGED: the precondition does not hold (X2). A cluster below format 11 ignores it.
+  // CHANGED: the precondition does not hold (X2).
   virtual kj::Promise<Outcome<std::string>> readlink(InodeId ino) = 0;
 
   // --- attributes

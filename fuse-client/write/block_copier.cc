@@ -19,8 +19,7 @@ Task<Errno> BlockCopier::copy(LeasedFile& leased, FileRow old, BlockId to, Holes
                               std::vector<Written>& writes) {
   auto err = co_await leased.wait(copyData(leased, old, to, holes, writes));
   bool preallocates = holes == Holes::ALL || (holes == Holes::LARGE && !old.shared);
-  if (err == Errno::OK && preallocates && storage_.writer().sharesUnits())
-    err = co_await copyPreallocation(leased, old, to, writes);
+  if (err == Errno::OK && preallocates) err = co_await copyPreallocation(leased, old, to, writes);
   co_return err;
 }
 

@@ -143,7 +143,6 @@ kj::Promise<Errno> BlockWriter::updateLocked(LeasedFile& leased, uint64_t index,
 
 Task<Errno> BlockWriter::tryChains(LeasedFile& leased, uint64_t index, BlockUpdate change, Old old,
                                    bool waitsForSpace) {
-  if (change.allocate.bytes != 0 && !storage_.writer().sharesUnits()) co_return Errno::NOT_SUP;
   if (change.end() == 0 && leased.map().endOf(index) == 0) co_return Errno::OK;
   if (leased.file().contents().isProvisional() &&
       !isSmallFile(leased.file(), index * leased.map().blockBytes() + change.end())) {
@@ -159,7 +158,7 @@ Task<Errno> BlockWriter::tryChains(LeasedFile& leased, uint64_t index, BlockUpda
       err = co_await send(updating, updating.plan.block, clearFrom);
       if (err == Errno::NO_BLOCK && updating.keeps) co_return Errno::IO;
       if (err != Errno::NO_BLOCK && err != Errno::NO_SPACE) co_return err;
-    } else if (updating.keeps && storage_.writer().sharesUnits() &&
+    } else if (updating.keeps &&
                !session_.pools().isMisplaced(updating.plan.old.block, leased.policy())) {
       err = co_await updateOnBase(updating);
       if (err != Errno::NOT_SUP && err != Errno::NO_SPACE) co_return err;

@@ -45,14 +45,12 @@ Task<Errno> ZeroWriter::erase(LeasedFile& leased, uint64_t index, uint32_t from,
   to = kj::min(to, leased.map().endOf(index));
   if (err != Errno::OK || from >= to) co_return err;
   bool replacesAll = space == Space::ALLOCATED && from == 0 && to == leased.map().endOf(index);
-  if (storage_.writer().sharesUnits()) {
-    BlockUpdate change;
-    if (!replacesAll) change.hole = {from, to - from};
-    if (space == Space::ALLOCATED) change.allocate = {from, to - from};
-    auto old = replacesAll ? BlockWriter::Old::CLEARED : BlockWriter::Old::KEPT;
-    err = co_await leased.wait(blocks_.updateLocked(leased, index, kj::mv(change), old));
-    if (err != Errno::NOT_SUP) co_return err;
-  }
+  BlockUpdate change;
+  if (!replacesAll) change.hole = {from, to - from};
+  if (space == Space::ALLOCATED) change.allocate = {from, to - from};
+  auto old = replacesAll ? BlockWriter::Old::CLEARED : BlockWriter::Old::KEPT;
+  err = co_await leased.wait(blocks_.updateLocked(leased, index, kj::mv(change), old));
+  if (err != Errno::NOT_SUP) co_return err;
   if (replacesAll) co_return co_await zeroWhole(leased, index);
   co_return co_await zeroPart(leased, index, from, to, space == Space::FREED);
 }

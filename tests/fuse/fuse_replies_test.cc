@@ -84,7 +84,7 @@ TEST(FuseReplies, AnExceptionBeforeOrAfterTheFirstWaitIsAnErrorForTheCallerAlone
   auto held = w.vfs.attrs.hold();
   auto late = w.getattr(40);
   EXPECT_FALSE(w.kernel.has(late));
-  held->reject(KJ_EXCEPTION(UNIMPLEMENTED, "an older peer"));
+  held->reject(KJ_EXCEPTION(UNIMPLEMENTED, "the peer lacks this call"));
   EXPECT_EQ(w.kernel.reply(late).error, EOPNOTSUPP);
   EXPECT_EQ(w.ask(FUSE_GETATTR, 40, in(fuse_getattr_in{})).error, 0);
 }

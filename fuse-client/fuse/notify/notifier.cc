@@ -66,10 +66,7 @@ Task<void> Notifier::run() {
   }
   while (!cursor_.isSet()) {
     auto err = co_await readOnce();
-    if (err == Errno::NOT_SUP)
-      KJ_LOG(WARNING, "there are no inotify events until the name servers are upgraded");
-    if (err != Errno::OK)
-      co_await timer_.afterDelay(err == Errno::NOT_SUP ? 12 * kFeedRetry : kFeedRetry);
+    if (err != Errno::OK) co_await timer_.afterDelay(kFeedRetry);
   }
   co_await scan({kj::origin<kj::TimePoint>(), cursor_.position});
   co_await kj::Promise<void>(follow()).exclusiveJoin(findWatches()).exclusiveJoin(echoAll());

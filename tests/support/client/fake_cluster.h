@@ -12,6 +12,7 @@ namespace dfs::fake {
 inline Cluster::Cluster(SimWorld& simWorld)
     : world(simWorld), process(simWorld.machine("servers").process("/data")), stores(2) {
   view.version = 1;
+  view.format = kNameStoreFormat;
   view.cluster = {7, 9};
   inodes[1].kind = schema::Kind::DIRECTORY;
   for (size_t n = 0; n < stores.size(); ++n) {

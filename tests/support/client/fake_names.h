@@ -1,8 +1,11 @@
 #pragma once
-// The name server of the fake cluster: sessions that answer from its maps.
+// The name server of the fake cluster: sessions that answer from its maps. It is a lone leader that
+// syncs each command before it replies, and lets clients neither cache nor write behind.
 //
 // Thread: the test's. Owner: the RPC system.
 
+#include "common/cluster/moment.h"
+#include "fuse-client/file/rows.h"
 #include "tests/support/client/fake_state.h"
 
 #include <rpc-schema/cluster.capnp.h>
@@ -19,7 +22,7 @@ inline void attrTo(uint64_t ino, const Inode& i, schema::Attr::Builder b) {
   toWire(i.mtime, b.initMtime());
   b.initDataVersion().setCount(i.version);
   uint64_t allocated = 0;
-  for (auto& [index, row] : i.rows) allocated += row.end;
+  for (auto& [index, row] : i.rows) allocated += row.allocated();
   b.setAllocated(allocated);
   b.setXattrs(!i.xattrs.empty());
   if (!i.policy.isDefault()) toWire(i.policy, b.initPolicy());
@@ -46,6 +49,7 @@ class SessionServer final : public schema::Session::Server {
   kj::Promise<void> renew(RenewContext x) override {
     x.getResults().setErr(gone() ? Errno::STALE : Errno::OK);
     x.getResults().setLeaseMs(kSessionLeaseMs);
+    toWire(c_.process->env.clock.wallTime(), x.getResults().initNow());
     return kj::READY_NOW;
   }
   kj::Promise<void> lookup(LookupContext x) override {
@@ -118,7 +122,6 @@ class SessionServer final : public schema::Session::Server {
       x.getResults().setRowsComplete(true);
     });
   }
-  kj::Promise<void> granted(GrantedContext) override { return kj::READY_NOW; }
   kj::Promise<void> release(ReleaseContext x) override {
     for (auto lease : x.getParams().getLeases()) {
       auto& i = c_.inodes[lease.getIno()];
@@ -136,10 +139,12 @@ class SessionServer final : public schema::Session::Server {
     auto policy = fromWire(p.getPolicy());
     auto avoided = p.getSmall() ? StorageClass::HDD : StorageClass::SSD;
     bool bySize = policy.storageClass == StorageClass::ANY && p.getOnChains().size() == 0;
+    std::set<uint64_t> wanted;
+    for (auto chain : p.getOnChains()) wanted.insert(chain);
     std::vector<uint64_t> open, spill;
     for (auto& [id, chain] : c_.view.chains) {
       if (c_.full.count(id.value) != 0 || !policy.accepts(chain.pool)) continue;
-      if (chain.servingCount() == 0 && c_.knowsOutages) continue;
+      if (chain.servingCount() == 0 || (!wanted.empty() && !wanted.contains(id.value))) continue;
       (bySize && chain.pool.storageClass == avoided ? spill : open).push_back(id.value);
     }
     if (open.empty() && c_.spills) open = spill;
@@ -194,11 +199,29 @@ class SessionServer final : public schema::Session::Server {
     c_.locks.cancel(id_, x.getParams().getTicket());
     return kj::READY_NOW;
   }
+  kj::Promise<void> delegateLocks(DelegateLocksContext x) override {
+    x.getResults().setErr(Errno::AGAIN);
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> lastUse(LastUseContext x) override {
+    // Like a leader that has just started, it does not know who wrote or locked last.
+    x.getResults().setLockPassed(x.getParams().getLocked().size() != 0);
+    return kj::READY_NOW;
+  }
   kj::Promise<void> end(EndContext) override {
     c_.endSession(id_);
     return kj::READY_NOW;
   }
-  kj::Promise<void> apply(ApplyContext x) override;
+  kj::Promise<void> apply(ApplyContext x) override {
+    return afterLogging([this, x]() mutable { applyNow(x.getParams(), x.getResults()); });
+  }
+  kj::Promise<void> publishMany(PublishManyContext x) override {
+    return afterLogging([this, x]() mutable {
+      auto calls = x.getParams().getCalls();
+      auto replies = x.getResults().initReplies(calls.size());
+      for (uint32_t i = 0; i < calls.size(); ++i) applyNow(calls[i], replies[i]);
+    });
+  }
   kj::Promise<void> getxattr(GetxattrContext x) override {
     ++c_.xattrCalls;
     auto& xattrs = c_.inodes[x.getParams().getIno()].xattrs;
@@ -223,12 +246,7 @@ class SessionServer final : public schema::Session::Server {
   }
   static void rowsTo(const Inode& i, capnp::List<schema::Row>::Builder list) {
     uint32_t n = 0;
-    for (auto& [index, row] : i.rows) {
-      list[n].setIndex(index);
-      list[n].setBlock(row.block.value);
-      list[n].setShared(row.shared);
-      list[n++].setEnd(row.end);
-    }
+    for (auto& [index, row] : i.rows) toWire(index, row, list[n++]);
   }
   static BlockMap mapOf(const Inode& i) {
     BlockMap map;
@@ -247,7 +265,8 @@ class SessionServer final : public schema::Session::Server {
     b.setView(c_.view.version);
   }
   std::pair<Errno, uint64_t> perform(schema::Command::Reader command);
-  kj::Promise<void> applyNow(ApplyContext x);
+  kj::Promise<void> afterLogging(kj::Function<void()> work);
+  void applyNow(schema::Session::ApplyParams::Reader p, schema::Session::ApplyResults::Builder r);
 
   Cluster& c_;
   const uint64_t id_;
@@ -278,7 +297,8 @@ inline std::pair<Errno, uint64_t> SessionServer::perform(schema::Command::Reader
       BlockId block(row.getBlock());
       auto& old = i.rows[row.getIndex()];
       KJ_ASSERT(old.block != block || !old.shared || row.getEnd() <= old.end, "written in place");
-      old = {block, row.getEnd(), old.block == block && old.shared};
+      old = {block, row.getEnd(), old.block == block && old.shared,
+             HoleMap::decode(row.getHoles())};
     }
     if (publish.getSetMtime()) i.mtime = fromWire(publish.getMtime());
     ++i.version;
@@ -355,35 +375,28 @@ inline std::pair<Errno, uint64_t> SessionServer::perform(schema::Command::Reader
   return {Errno::NOT_SUP, 0};
 }
 
-inline kj::Promise<void> SessionServer::apply(ApplyContext x) {
-  if (c_.applyMs == 0 || gone()) return applyNow(x);
-  auto logged = c_.process->env.clock.timer().afterDelay(c_.applyMs * kj::MILLISECONDS);
-  return logged.then([this, x]() { return applyNow(x); });
+inline kj::Promise<void> SessionServer::afterLogging(kj::Function<void()> work) {
+  if (c_.applyMs == 0 || gone()) return kj::evalNow(kj::mv(work));
+  return c_.process->env.clock.timer().afterDelay(c_.applyMs * kj::MILLISECONDS).then(kj::mv(work));
 }
 
-inline kj::Promise<void> SessionServer::applyNow(ApplyContext x) {
-  auto r = x.getResults();
-  if (gone()) {
-    r.setErr(Errno::STALE);
-    return kj::READY_NOW;
-  }
-  auto command = x.getParams().getCommand();
+inline void SessionServer::applyNow(schema::Session::ApplyParams::Reader p,
+                                    schema::Session::ApplyResults::Builder r) {
+  if (gone()) return r.setErr(Errno::STALE);
+  auto command = p.getCommand();
   auto key = std::make_pair(command.getRequest().getClient(), command.getRequest().getSequence());
   auto known = c_.answers.find(key);
   if (known == c_.answers.end()) known = c_.answers.emplace(key, perform(command)).first;
-  if (c_.loseNextAnswer) {
-    c_.loseNextAnswer = false;
-    return KJ_EXCEPTION(DISCONNECTED, "the answer is lost");
-  }
+  if (std::exchange(c_.loseNextAnswer, false))
+    kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the answer is lost"));
   auto [err, ino] = known->second;
   r.initOutcome().setErr(err);
   r.getOutcome().setIno(ino);
-  if (err != Errno::OK || ino == 0) return kj::READY_NOW;
+  if (err != Errno::OK || ino == 0) return;
   auto& i = c_.inodes[ino];
   bool made = command.getDo().isCreate() && i.kind == schema::Kind::FILE;
   if (made && (i.holder == 0 || i.holder == id_)) grantTo(i, r.initGrant());
   attrTo(ino, i, r.initAttr());
-  return kj::READY_NOW;
 }
 
 class NamesServer final : public schema::NameServer::Server {
@@ -409,6 +422,36 @@ class NamesServer final : public schema::NameServer::Server {
     r.setClaimsWanted(!p.getFresh());
     toWire(c_.view.cluster, r.initCluster());
     r.setView(c_.view.version);
+    toWire(c_.process->env.clock.wallTime(), r.initNow());
+    toWire(Moment{.term = 1, .name = 1}, r.initMoment());
+    r.setTakesOrdered(true);
+    r.setOrdersLinks(true);
+    r.setPublishesMany(true);
+    r.setVersion(kSessionVersion);
+    r.setRelease(c_.release);
+    r.setCommitsAccess(c_.commitsAccess);
+    c_.clientRelease = p.getRelease();
+    return kj::READY_NOW;
+  }
+
+ private:
+  Cluster& c_;
+};
+
+class GroupServer final : public schema::Group::Server {
+ public:
+  explicit GroupServer(Cluster& c) : c_(c) {}
+  kj::Promise<void> watch(WatchContext x) override {
+    x.allowCancellation();
+    if (x.getParams().getKnown() != 0) return kj::NEVER_DONE;
+    auto state = x.getResults().initState();
+    state.setStamp(1);
+    toWire(c_.view.cluster, state.initCluster());
+    state.setTerm(1);
+    state.setSelf(1);
+    state.setLeader(1);
+    state.setServing(true);
+    state.initMembers(1)[0].setId(1);
     return kj::READY_NOW;
   }
 
@@ -421,6 +464,10 @@ class NameDoorServer final : public schema::NameDoor::Server {
   explicit NameDoorServer(Cluster& c) : c_(c) {}
   kj::Promise<void> nameServer(NameServerContext x) override {
     x.getResults().setNameServer(kj::heap<NamesServer>(c_));
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> group(GroupContext x) override {
+    x.getResults().setGroup(kj::heap<GroupServer>(c_));
     return kj::READY_NOW;
   }
 

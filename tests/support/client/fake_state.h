@@ -4,6 +4,7 @@
 // Thread: the test's. Owner: the test; before the world, after the clients.
 
 #include "common/async/waiting.h"
+#include "common/cluster/versions.h"
 #include "common/cluster/view.h"
 #include "common/net/wire.h"
 #include "fuse-client/file/block_map.h"
@@ -60,6 +61,9 @@ class Cluster {
   SimWorld& world;
   kj::Own<SimProcess> process;
   View view;
+  uint32_t release = kRelease;  // The name server's hello has these two.
+  bool commitsAccess = true;
+  uint32_t clientRelease = 0;  // The last client's hello had this.
   std::map<uint64_t, Inode> inodes;
   std::map<uint64_t, Session> sessions;
   std::map<std::pair<uint64_t, uint64_t>, std::pair<Errno, uint64_t>> answers;
@@ -71,13 +75,12 @@ class Cluster {
   uint64_t bytesFree = 1u << 30;           // as statfs says
   bool roomy = false;                      // said in the answers to writes
   bool holdWrites = false;                 // until writesGo
-  bool knowsUpdate = true;                 // else the stores are of an older release
+  bool hasLostData = false;                // The stores then accept only plain updates (B5).
   uint32_t updates = 0;                    // that were applied
   Signal writesGo;
   Signal changed;
   uint64_t applyMs = 0;  // from the arrival of a command until it is applied
 
-  bool knowsOutages = false;   // allot leaves out chains that do not serve
   bool spills = true;          // allot takes the other class when one is full
   bool refusesClones = false;  // with X_DEV
   uint64_t allots = 0, smallAllots = 0, clones = 0;

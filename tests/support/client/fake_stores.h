@@ -44,11 +44,31 @@ class StoreServer final : public schema::StorageDaemon::Server {
     }
     return kj::READY_NOW;
   }
+  kj::Promise<void> readSmall(ReadSmallContext x) override {
+    auto& store = c_.stores[number_];
+    ++store.reads;
+    auto wanted = x.getParams().getBlocks();
+    auto contents = x.getResults().initContents(wanted.size());
+    for (uint32_t i = 0; i < wanted.size(); ++i) {
+      auto found = store.blocks.find(wanted[i].getBlock());
+      if (found == store.blocks.end()) {
+        contents[i].setErr(Errno::NO_BLOCK);
+        continue;
+      }
+      auto& bytes = found->second;
+      auto data = kj::arrayPtr(bytes.data(), std::min<size_t>(wanted[i].getBytes(), bytes.size()));
+      contents[i].setData(data);
+      auto sums = unitSums(0, data);
+      contents[i].setSums(sums.asPtr());
+    }
+    return kj::READY_NOW;
+  }
   kj::Promise<void> write(WriteContext x) override {
     return unlessHeld([this, x]() mutable { apply(x.getParams().getUpdate(), x.getResults()); });
   }
-  kj::Promise<void> update(UpdateContext x) override {
-    if (!c_.knowsUpdate) return KJ_EXCEPTION(UNIMPLEMENTED, "an older daemon");
+  kj::Promise<void> writeSmall(WriteSmallContext x) override { return applyAll(x); }
+  kj::Promise<void> update(UpdateContext x) override { return applyAll(x); }
+  template <typename Context> kj::Promise<void> applyAll(Context x) {
     return unlessHeld([this, x]() mutable {
       auto writes = x.getParams().getWrites();
       auto written = x.getResults().initWritten(writes.size());
@@ -63,16 +83,21 @@ class StoreServer final : public schema::StorageDaemon::Server {
   void apply(schema::Update::Reader update, schema::Written::Builder written) {
     BlockId block(update.getBlock());
     if (c_.full.count(block.chain().value) != 0) return written.setErr(Errno::NO_SPACE);
-    if (update.hasHole() || update.hasAllocate()) return written.setErr(Errno::NOT_SUP);
     auto base = update.getBase();
-    if (base != 0 && !c_.stores[number_].blocks.contains(base))
+    BlockSpan hole{update.getHole().getOffset(), update.getHole().getBytes()};
+    BlockSpan allocated{update.getAllocate().getOffset(), update.getAllocate().getBytes()};
+    bool isPlain =
+        base == 0 && hole.bytes == 0 && allocated.bytes == 0 && update.getSpans().size() == 0;
+    if ((c_.hasLostData && !isPlain) || (base != 0 && !c_.stores[number_].blocks.contains(base)))
       return written.setErr(Errno::NOT_SUP);
     auto data = update.getData();
     std::vector<BlockSpan> spans;
     for (auto span : update.getSpans()) spans.push_back({span.getOffset(), span.getBytes()});
-    if (spans.empty()) spans.push_back({update.getOffset(), static_cast<uint32_t>(data.size())});
+    if (spans.empty() && data.size() != 0)
+      spans.push_back({update.getOffset(), static_cast<uint32_t>(data.size())});
     ++c_.updates;
     written.setRoomy(c_.roomy);
+    written.setSynced(update.getSync());
     auto list = written.initStamps(c_.stores.size());
     for (size_t n = 0; n < c_.stores.size(); ++n) {
       auto& bytes = c_.stores[n].blocks[block.value];
@@ -80,12 +105,16 @@ class StoreServer final : public schema::StorageDaemon::Server {
       if (update.getClearFrom() < bytes.size()) {
         memset(bytes.data() + update.getClearFrom(), 0, bytes.size() - update.getClearFrom());
       }
-      if (bytes.size() < spans.back().end()) bytes.resize(spans.back().end());
+      for (size_t at = hole.offset; at < std::min<size_t>(hole.end(), bytes.size()); ++at)
+        bytes[at] = 0;
+      size_t end = std::max<size_t>(spans.empty() ? 0 : spans.back().end(), allocated.end());
+      if (bytes.size() < end) bytes.resize(end);
       const auto* from = data.begin();
       for (auto span : spans) {
         memcpy(bytes.data() + span.offset, from, span.bytes);
         from += span.bytes;
       }
+      if (update.getSync()) c_.stores[n].synced = c_.stores[n].blocks;
       list[n].setNode(n + 1);
       list[n].setSince(c_.stores[n].since);
       list[n].setServedFrom(c_.stores[n].servedFrom);
