@@ -20,7 +20,7 @@ Answer answerOf(const std::string& mountpoint, uint32_t limitMs);
 // This and the following ask by a process of their own, which is killed if it waits for too long.
 
 std::string askDescription(const MountLine& mount, uint32_t limitMs);
-// Its kDescriptionName. Empty: it is silent, dead, or of 0.11.0 or older.
+// Returns its kDescriptionName, or an empty string if the mount is silent or dead.
 
 std::optional<int> flushMount(const MountLine& mount, const std::function<bool(uint64_t)>& goesOn);
 // fsync(2) of its root: 0 or the errno. None: `goesOn` has said no, given the milliseconds so far.

@@ -91,12 +91,6 @@ kj::Maybe<MountNote> noteIn(const nlohmann::json& json, uint64_t device) {
   return kj::mv(note);
 }
 
-bool listens(int32_t pid, const std::string& socket) {
-  // In that process's network namespace. A connection would make it log a failed remount.
-  auto sockets = readWholeFile("/proc/" + std::to_string(pid) + "/net/unix");
-  return sockets.find(" " + socket + "\n") != std::string::npos;
-}
-
 }  // namespace
 
 std::string keyDirectoryInUse() {
@@ -144,10 +138,7 @@ kj::Maybe<MountNote> mountNoteOf(const MountLine& mount) {
   // Another user's mount could name any cluster and any directory in it.
   if (mount.owner != 0 && mount.owner != geteuid()) return nullptr;
   OpenMountNote file(makedev(mount.major, mount.minor), mount.owner);
-  auto evidence = file.evidence();
-  if (evidence == OpenMountNote::Evidence::INSTANCE) return file.read();
-  auto told = askMountNote(mount);
-  return told == nullptr && evidence == OpenMountNote::Evidence::PROCESS ? file.read() : told;
+  return file.isOfPresentMount() ? file.read() : askMountNote(mount);
 }
 
 OpenMountNote::OpenMountNote(uint64_t device, uint32_t owner) : device_(device), owner_(owner) {
@@ -165,19 +156,11 @@ int32_t OpenMountNote::pid() const {
   return read().orDefault(MountNote()).pid;
 }
 
-OpenMountNote::Evidence OpenMountNote::evidence() const {
+bool OpenMountNote::isOfPresentMount() const {
   auto json = readNote(file_);
-  auto note = noteIn(json, device_).orDefault(MountNote());
-  if (note.nameservers.empty()) return Evidence::NONE;
-  if (json.contains(kInstance)) {
-    auto present = instanceOfMount(device_);
-    return !present.empty() && json[kInstance] == present ? Evidence::INSTANCE : Evidence::NONE;
-  }
-  // The oldest releases have no such socket.
-  auto socket = remountSocket(device_, owner_);
-  bool serves =
-      bornAt(note.pid) != 0 && (access(socket.c_str(), F_OK) != 0 || listens(note.pid, socket));
-  return serves || awaitsRecovery() ? Evidence::PROCESS : Evidence::NONE;
+  if (noteIn(json, device_).orDefault(MountNote()).nameservers.empty()) return false;
+  auto present = instanceOfMount(device_);
+  return !present.empty() && json[kInstance] == present;
 }
 
 bool OpenMountNote::awaitsRecovery() const {

@@ -49,13 +49,10 @@ class OpenMountNote {
   OpenMountNote(uint64_t device, uint32_t owner);
   kj::Maybe<MountNote> read() const;  // whichever mount has written it
   int32_t pid() const;                // 0 without a note
-  enum class Evidence { NONE, PROCESS, INSTANCE };
-  Evidence evidence() const;
-  // That it is the present mount's. PROCESS: it is of 0.11.0 or older, and names no instance, but its process still listens for
-  // remounts of that device. The mount's own answer overrules that.
+  bool isOfPresentMount() const;      // The note names the present instanceOfMount().
   bool awaitsRecovery() const;  // its process is dead, and a successor will replace the note
   void retire(int32_t writer, bool saved);  // if that process wrote it, it no longer counts as a note
-  bool awaitsConfirmation() const;  // false for an older mount, which never confirms
+  bool awaitsConfirmation() const;  // The mount has not confirmed that it has saved everything.
 
  private:
   uint64_t device_;

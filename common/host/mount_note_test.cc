@@ -24,7 +24,7 @@ TEST(MountNote, IsReadAsItWasWrittenUntilItIsRetired) {
   EXPECT_EQ(note.path, latin);
   EXPECT_EQ(note.nameservers, (std::vector<std::string>{"host:1", "unix:/x"}));
   EXPECT_EQ(note.pid, 42);
-  EXPECT_EQ(OpenMountNote(kNoDevice, geteuid()).evidence(), OpenMountNote::Evidence::NONE);
+  EXPECT_FALSE(OpenMountNote(kNoDevice, geteuid()).isOfPresentMount());
   EXPECT_EQ(note.subdir, "/sub");
   EXPECT_EQ(note.words, std::vector<std::string>{"soft"});
   OpenMountNote(kNoDevice, geteuid()).retire(43, true);  // the number was another mount's before

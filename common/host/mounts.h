@@ -77,8 +77,6 @@ inline constexpr const char* kStatisticsName = "system.dfs.stats";
 inline constexpr const char* kLockHoldersName = "system.dfs.lock-holders";  // the same, with those
 // The extended attribute of a mount's root from which `dfs stats` reads: {"schema":1,"requests":{...},"client":{...},"waiting":[...]}. For
 // names in `system` the kernel looks at no mode first, which would be a question to the name server.
-inline constexpr const char* kStatisticsOldName = "user.dfs.stats";
-// The same for an older `dfs`, and of an older mount.
 
 inline constexpr int kWarmFlags = O_RDONLY | O_DIRECT | O_SYNC;
 // Reads of a file that is opened so are meant to fill the mount's disk cache (M15).

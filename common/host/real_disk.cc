@@ -311,7 +311,7 @@ class RealFile final : public DiskFile {
 
 class RealSinceCell final : public SinceCell {
   // 48 bytes: magic, since, checksum of magic, boot and since; the sequence and what was synced, which are written
-  // alone and often. Older releases know the first 32. By system calls: a mapped file that was cut, or whose file system is full, would
+  // alone and often. By system calls: a mapped file that was cut, or whose file system is full, would
   // end the process. What cannot be written is as if it were not there, and an older sequence is
   // trusted for less.
  public:

@@ -51,6 +51,8 @@ std::string firstDenialIn(const std::string& sentence) {
 
 std::string sentenceOfFailure(const kj::Exception& exception) {
   if (markOf(exception) != nullptr) return shown(exception.getDescription().cStr());
+  if (exception.getType() == kj::Exception::Type::UNIMPLEMENTED)
+    return "a server runs a release that does not know this call; see `dfs upgrade status`";
   auto sentence = sentenceOf(exception);
   return isDenial(sentence) ? firstDenialIn(sentence) : sentence;
 }

@@ -1,7 +1,7 @@
 #pragma once
 // A name server's status: the reply to Admin.status, and its page /status.
 //
-// Defaults are what a missing key means in the status of an older server.
+// A member whose key is missing keeps its default.
 // Thread: any; values only.
 
 #include "common/base/cold_rule.h"
@@ -274,9 +274,9 @@ struct Cluster {
   bool ready = false;
   Health health;
   std::vector<NameServer> nameservers;
-  std::optional<Group> group;  // none: the server is too old to form one
+  std::optional<Group> group;
 
-  // Only the leader reports the rest, and an older one not every section.
+  // Only the leader reports the rest.
   std::vector<Store> stores;
   std::optional<Chains> chains;
   uint64_t view = 0;

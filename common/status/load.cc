@@ -16,9 +16,9 @@ void fields(auto& io, Is<ClientRates> auto& s) {
   io("machine", s.machine);
   io("what", s.what);
   io("calls", s.calls);
-  io("counts", s.counts);
+  bool counts = true;  // Without this key, `dfs top` of release 0.12.0 calls the client too old.
+  io("counts", counts);
   io("programs", s.programs);
-  io("obeysLimits", s.obeysLimits);
 }
 
 void fields(auto& io, Is<LimitRates> auto& s) {

@@ -17,11 +17,9 @@ struct ProgramRates {
 
 struct ClientRates {
   std::string machine;
-  std::string what;     // its mount point or command
-  double calls = 0;     // to the name server, which counts these itself
-  bool counts = false;  // false: it is too old to report `programs`
+  std::string what;  // its mount point or command
+  double calls = 0;  // to the name server, which counts these itself
   std::vector<ProgramRates> programs;
-  bool obeysLimits = true;  // also if the name server is too old to tell
 };
 
 struct LimitRates {
@@ -32,7 +30,7 @@ struct LimitRates {
 
 struct ClusterLoad {
   uint32_t schema = kSchema;
-  std::vector<ClientRates> clients;  // those that are busy or too old; the busiest first
+  std::vector<ClientRates> clients;  // those that are busy; the busiest first
   uint64_t omitted = 0;              // further ones
   std::vector<LimitRates> limits = {};
 };

@@ -50,7 +50,7 @@ struct Client {
 };
 
 struct LockHolder {
-  std::optional<uint32_t> uid;  // none: its mount or the name server is too old to tell
+  std::optional<uint32_t> uid;  // It is absent if the holder's mount has not named a user.
   uint32_t pid = 0;
   std::string host;
 };

@@ -19,7 +19,7 @@ struct Machine {
   OpenEnum<Role> role;
   bool revoked = false;
   Timestamp joined, revokedAt;
-  bool inUse = true;  // assumed if an older server does not say, so that its key is not retired
+  bool inUse = true;  // The key of a machine in use is not retired.
   uint64_t sessions = 0;
   std::vector<std::string> stores;
 

@@ -27,7 +27,7 @@ struct StoreDaemon {
   Uuid store, cluster;
   uint64_t node = 0, incarnation = 0;
   bool registered = false, mayServe = false;
-  std::string version = "0.1.0";  // the only one that does not report it
+  std::string version;
   uint64_t view = 0, viewSettled = 0;
   std::string broken;   // the reason
   std::string trouble;  // the last heartbeat error

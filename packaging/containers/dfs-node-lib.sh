@@ -31,7 +31,7 @@ copy_program() { # to $copy, whole or not at all, with its libraries and their l
   for file in "$copy.new"/{dfs-mount,bin/*}; do
     [ -e "$file" ] || continue
     patchelf --set-interpreter "$copy/${loader##*/}" "$file"
-    # Unlike RUNPATH, RPATH also serves the libraries, and overrides the LD_LIBRARY_PATH that older mounts pass on at a remount.
+    # Unlike RUNPATH, RPATH also serves the libraries, and overrides the LD_LIBRARY_PATH that a mount passes on at a remount.
     patchelf --force-rpath --set-rpath "$copy" "$file"
   done
   find "$copy.new" -exec sync {} +
@@ -72,10 +72,7 @@ upgrade_mounts() { # to $copy, one at a time
     printf -v path %b "$path"
     note=/proc/${observer:-1}/root/run/dfs/mounts/$((minor & 255 | major << 8 | minor >> 8 << 20))
     runs_other_copy "$note.json" || continue
-    if [ ! -S "$note.remount" ]; then
-      [[ ${too_old:-} = *"<$path>"* ]] || say "$path is too old to be upgraded in use. It keeps its version until it is mounted again"
-      too_old+="<$path>"
-    elif said=$(remount "$path" "$copy/dfs-mount" 2>&1 < /dev/null); then
+    if said=$(remount "$path" "$copy/dfs-mount" 2>&1 < /dev/null); then
       say "upgraded: $said"
     else
       say "not upgraded, will try again: $said"

@@ -41,8 +41,8 @@ for each ls.
 Describes a command, as its *--help* does.
 
 *--all*
-	List all commands. SCOPE says what a path means: _path_, it acts only there; _report_ and _cluster_, it selects the cluster. The other
-	columns say what the command does without its option for consent, where _plan_ exits with 0, and whether it may finalize an upgrade.
+	List all commands. SCOPE says what a path means: _path_, it acts only there; _report_ and _cluster_, it selects the cluster. The last
+	column says what the command does without its option for consent, where _plan_ exits with 0.
 
 # DFS INIT
 
@@ -393,7 +393,7 @@ disks. That needs stores of each class on enough hosts and zones for all replica
 	Print JSON: *classes* as in *dfs status --json*, *usesClasses* and *inEffect*.
 
 *dfs classes on* [*-y*|*--yes*] [*--force*]
-	Turn classes on, for good, in a cluster from before version 0.10.0; newer ones start with them. It shows how much data will move, and
+	Turn classes on, for good, in a cluster that was created without them; new ones start with them. It shows how much data will move, and
 	asks. Without a terminal it proceeds only with *--yes*. Refused (exit code 8) without *--force* while the class of a store is not known,
 	or if a class would be so full that history expires early.
 
@@ -433,8 +433,8 @@ _NAME_ is a name or an id; a path inside a mount may follow. *dfs join* and *dfs
 
 To upgrade without an outage, install the new version and restart one daemon at a time, name servers first, each when *dfs health* says ok.
 
-You can roll back only to a version that reads the stored formats, and these can rise before *finalize*. docs/releases.md says when, and
-what differs until an upgrade is complete.
+Programs work with those of the previous release, and you can go back to it until *finalize*. The first start raises older metadata to
+that release's format, which cannot be undone. docs/releases.md lists the formats.
 
 *dfs upgrade status* [*--json*]
 	Show the version of each name server, store and gateway, the metadata format, and the remaining steps. Also list the mounts
@@ -530,8 +530,7 @@ place since are also listed (exit code 3). Cold blocks are decoded from their fr
 
 Shows operations and bytes per second by machine, user and program, the busiest first, for mounts and gateways. On a terminal it refreshes
 every second; otherwise it prints one report. Operations are all requests but reads and writes; what the kernel answers from its caches is
-not counted. Older clients, which do not count, are named with their calls to the name server. In a secure cluster it needs root on an
-unrestricted machine; in an open one, other users see their own programs.
+not counted. In a secure cluster it needs root on an unrestricted machine; in an open one, other users see their own programs.
 
 *--by* _program_|_user_|_machine_
 	What to sum by. By machine, the calls that reach the name server are shown too.
@@ -540,14 +539,13 @@ unrestricted machine; in an open one, other users see their own programs.
 	Print _N_ reports, one a second.
 
 *--json*
-	Print each report as one line of JSON: rows (with userLimit and machineLimit), uncounted and olderClients (too old to count, and to
-	obey limits) and omittedClients (beyond the 128 busiest, or 32 of a machine).
+	Print each report as one line of JSON: rows (with userLimit and machineLimit), omittedClients (beyond the 128 busiest, or 32 of a
+	machine), and uncounted and olderClients, which are always empty.
 
 # DFS LIMIT
 
 Caps what *dfs top* counts, for a user on all machines together or for all users of a machine. Mounts, gateways and file commands obey by
-making those programs wait; clients that are too old for that are named. It needs root, or the owner of the cluster's root directory, on
-an unrestricted machine.
+making those programs wait. It needs root, or the owner of the cluster's root directory, on an unrestricted machine.
 
 *dfs limit set* {*--user* _USER_ | *--machine* _NAME_} [*--ops* _N_] [*--read* _SIZE_] [*--write* _SIZE_] [*--for* _TIME_] [_PATH_]
 	Sets rates per second, like 500 or 20M, in place of all earlier ones. _USER_ is a name or uid, and _NAME_ is as in *dfs top*.
@@ -561,7 +559,7 @@ an unrestricted machine.
 
 *--json*
 	Print the limits that were set, listed or removed (uid, user, machine, operationsPerSec, bytesReadPerSec, bytesWrittenPerSec and
-	expires, each null if absent), and olderClients.
+	expires, each null if absent), and olderClients, which is always empty.
 
 # DFS STATS PATH
 
@@ -613,7 +611,7 @@ or *--nameserver* the path is relative to the cluster's root. After a restart of
 	Release the locks that are held on the file _PATH_, and write that to the audit log. In a secure cluster this needs a server's
 	key. Each holder gets EIO through its descriptor until it locks again or closes it. An unresponsive mount loses its session.
 	The exit code is 1 if a lock has changed hands since it was shown, 7 if its mount has not released it yet (it still may),
-	8 if that mount is too old, and 3 if only some locks were broken.
+	and 3 if only some locks were broken.
 
 *--pid* _PID_
 	Break only the locks of this process.
@@ -622,7 +620,7 @@ or *--nameserver* the path is relative to the cluster's root. After a restart of
 	Do not ask first. Without a terminal and without this option, the locks are only shown.
 
 *--force*
-	End the session of a mount that is too old, or keeps the lock for more than 12 seconds. All its programs lose their locks.
+	End the session of a mount that keeps the lock for more than 12 seconds. All its programs lose their locks.
 
 # DFS PUT SOURCE TARGET
 

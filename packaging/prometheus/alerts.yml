@@ -127,13 +127,11 @@ groups:
           summary: There is no metadata backup from the last two days.
           runbook_url: docs/operations.md#backups
       - alert: DfsQuotaNearlyFull
-        expr: >- # older name servers name no path
-          max without (instance) (
-            dfs_nameserver_quota_full or (dfs_nameserver_quotas_full unless ignoring (path) dfs_nameserver_quota_full)) > 0
+        expr: max without (instance) (dfs_nameserver_quota_full) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ or $labels.path "A directory" }} uses 95 % or more of its quota.'
+          summary: '{{ $labels.path }} uses 95 % or more of its quota.'
           runbook_url: docs/operations.md#alerts
       - alert: DfsSnapshotScheduleFailing
         expr: max without (instance) (dfs_nameserver_snapshot_schedules_failing) > 0

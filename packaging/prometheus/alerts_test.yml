@@ -86,7 +86,7 @@ tests:
       - {expr: 'count(ALERTS{alertname="DfsBackupStale", alertstate="firing"})', eval_time: 80m, exp_samples: [{value: 1}]}
   - interval: 1m
     input_series:
-      - {series: 'dfs_nameserver_quotas_full{job="dfs", instance="a"}', values: 0+0x40 1+0x40}
+      - {series: 'dfs_nameserver_quota_full{job="dfs", instance="a", path="/home/ann"}', values: 0+0x40 1+0x40}
     alert_rule_test: [{alertname: DfsQuotaNearlyFull, eval_time: 41m}]
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="DfsQuotaNearlyFull", alertstate="firing"})', eval_time: 80m, exp_samples: [{value: 1}]}
@@ -129,7 +129,6 @@ tests:
     alert_rule_test: [{alertname: DfsSpaceLow, eval_time: 80m}, {alertname: DfsSpaceCritical, eval_time: 80m}]
   - interval: 1m
     input_series:
-      - {series: 'dfs_nameserver_quotas_full{job="dfs", instance="a"}', values: 1+0x80}
       - {series: 'dfs_nameserver_quota_full{job="dfs", instance="a", path="/home/ann"}', values: 1+0x80}
       - {series: 'dfs_nameserver_quota_full{job="dfs", instance="a", path="/home/bob"}', values: 0+0x80}
     alert_rule_test:

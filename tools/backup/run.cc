@@ -10,7 +10,6 @@
 #include "tools/backup/device_number.h"
 #include "tools/backup/snapshot_mount.h"
 #include "tools/files/refusal.h"
-#include "tools/transfer/first_use.h"
 
 #include <unistd.h>
 
@@ -22,8 +21,6 @@ namespace {
 constexpr const char* kRunPrefix = "dfs-run-";
 constexpr uint64_t kBusyWaitMs = 600'000;
 constexpr const char* kWhoRecordsJobs = "only an administrator can have backups monitored";
-constexpr const char* kJobsNeedUpgrade =
-    "backups cannot be monitored yet; upgrade the name servers, then run `dfs upgrade finalize`";
 
 bool reachesCommandItself(int signal) {
   // A terminal sends these to its whole foreground group.
@@ -87,9 +84,7 @@ class SnapshotRun {
 
   Task<int> run() {
     co_await removeUnused();
-    auto firstUse = co_await FirstUse::begin(remote_, Feature::SNAPSHOTS);
     co_await takeSnapshot();
-    co_await firstUse.end();
     SnapshotPlace place{options_.nameservers, options_.clusterPath, directory_->ino,
                         snapshot_.name};
     co_await mount_.start(place, deviceMinorFor(directory_->ino, options_.jobName));
@@ -182,8 +177,7 @@ class SnapshotRun {
   Task<void> recordStart() {
     if (options_.overdueSec == 0) co_return;
     auto records = co_await remote_.answered(remote_.vfs().offsite().records(remote_.caller()));
-    explainRefusal(operand_, records.err(),
-                   {{Errno::PERM, kWhoRecordsJobs}, {Errno::NOT_SUP, kJobsNeedUpgrade}});
+    explainRefusal(operand_, records.err(), {{Errno::PERM, kWhoRecordsJobs}});
     BackupJob job{.directory = directory_->ino, .name = options_.jobName, .since = records->now};
     for (auto& one : records->backupJobs) {
       if (one.directory == job.directory && one.name == job.name) job = one;
@@ -203,9 +197,7 @@ class SnapshotRun {
   Task<void> put(BackupJob job) {
     auto err =
         co_await remote_.answered(remote_.vfs().offsite().putBackupJob(job, remote_.caller()));
-    explainRefusal(operand_, err,
-                   {{Errno::NOT_SUP, kJobsNeedUpgrade},
-                    {Errno::OVERFLOW, "the cluster monitors too many backups"}});
+    explainRefusal(operand_, err, {{Errno::OVERFLOW, "the cluster monitors too many backups"}});
   }
 
   Remote& remote_;
@@ -236,8 +228,7 @@ Task<void> forgetBackupJob(Remote& remote, HeldInode directory, SnapshotRunOptio
   Operand operand{options.localPath, ""};
   auto& offsite = remote.vfs().offsite();
   auto records = co_await remote.answered(offsite.records(remote.caller()));
-  explainRefusal(operand, records.err(),
-                 {{Errno::PERM, kWhoRecordsJobs}, {Errno::NOT_SUP, kJobsNeedUpgrade}});
+  explainRefusal(operand, records.err(), {{Errno::PERM, kWhoRecordsJobs}});
   for (auto& job : records->backupJobs) {
     if (job.directory != directory->ino || job.name != options.jobName) continue;
     co_return co_await remote.must(offsite.removeBackupJob(job, remote.caller()), operand.given);

@@ -40,11 +40,8 @@ Task<void> SnapshotMount::start(SnapshotPlace place, uint32_t deviceMinor) {
   }
   occupants.clear();
   struct stat top = {};
-  if (stat(path_.c_str(), &top) != 0 || top.st_ino != place.ino.value) {
-    failCommand(kExitFailed,
-                "another directory was mounted: it has just been moved, or dfs-mount "
-                "is older than dfs");
-  }
+  if (stat(path_.c_str(), &top) != 0 || top.st_ino != place.ino.value)
+    failCommand(kExitFailed, "another directory was mounted, because this one has just been moved");
 }
 
 Task<void> SnapshotMount::stop() {

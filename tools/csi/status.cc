@@ -41,9 +41,6 @@ void check(Errno err, const std::string& action) {
     case Errno::ACCESS:
     case Errno::RO_FS:
       fail(grpc::PERMISSION_DENIED, cannot + "the controller needs an unrestricted client key");
-    case Errno::NOT_SUP:
-      fail(grpc::FAILED_PRECONDITION,
-           cannot + "upgrade the name servers, and run `dfs upgrade finalize`");
     default:
       fail(grpc::INTERNAL, cannot + strerror(toHost(err)));
   }

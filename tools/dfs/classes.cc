@@ -30,8 +30,6 @@ std::string classesTable(const std::vector<status::ClassSpace>& classes) {
 
 bool areClassesOn(const status::Cluster& report) {
   requireLeader(report);
-  if (report.classes.empty() && !report.stores.empty())
-    failCommand(kExitFailed, "this name server is too old for that: upgrade and restart it");
   return report.settings.usesClasses.value_or(false);
 }
 

@@ -9,8 +9,6 @@
 namespace dfs {
 namespace {
 
-constexpr bool kMayFinalize = true;
-
 constexpr CommandRow kCommands[] = {
     {"init", PathScope::NONE},
     {"join", PathScope::NONE},
@@ -66,7 +64,7 @@ constexpr CommandRow kCommands[] = {
     {"replicas", PathScope::CHECKED, Consent::PLAN},
     {"scrub status", PathScope::REPORT},
     {"scrub start", PathScope::CLUSTER},
-    {"limit set", PathScope::CLUSTER, Consent::NONE, kMayFinalize},
+    {"limit set", PathScope::CLUSTER},
     {"limit ls", PathScope::REPORT},
     {"limit rm", PathScope::CLUSTER},
     {"put", PathScope::PATH},
@@ -84,37 +82,37 @@ constexpr CommandRow kCommands[] = {
     {"trash purge", PathScope::PATH, Consent::PLAN},
     {"log", PathScope::PATH},
     {"restore", PathScope::PATH},
-    {"keep", PathScope::PATH, Consent::ASK_OR_GO_ON, kMayFinalize},
+    {"keep", PathScope::PATH, Consent::ASK_OR_GO_ON},
     {"du", PathScope::PATH},
-    {"quota set", PathScope::PATH, Consent::NONE, kMayFinalize},
+    {"quota set", PathScope::PATH},
     {"quota get", PathScope::PATH},
     {"quota ls", PathScope::PATH},
     {"quota rm", PathScope::PATH},
-    {"policy set", PathScope::PATH, Consent::ASK_OR_REFUSE, kMayFinalize},
+    {"policy set", PathScope::PATH, Consent::ASK_OR_REFUSE},
     {"policy show", PathScope::PATH},
     {"policy ls", PathScope::PATH},
     {"policy rm", PathScope::PATH, Consent::ASK_OR_REFUSE},
     {"policy apply", PathScope::PATH, Consent::ASK_OR_PLAN},
     {"policy wait", PathScope::PATH},
-    {"snapshot create", PathScope::PATH, Consent::NONE, kMayFinalize},
+    {"snapshot create", PathScope::PATH},
     {"snapshot ls", PathScope::PATH},
     {"snapshot rm", PathScope::PATH, Consent::ASK_OR_GO_ON},
-    {"snapshot hold", PathScope::PATH, Consent::NONE, kMayFinalize},
+    {"snapshot hold", PathScope::PATH},
     {"snapshot release", PathScope::PATH},
     {"snapshot diff", PathScope::PATH},
     {"snapshot restore", PathScope::PATH},
-    {"snapshot schedule", PathScope::PATH, Consent::NONE, kMayFinalize},
-    {"snapshot run", PathScope::PATH, Consent::NONE, kMayFinalize},
+    {"snapshot schedule", PathScope::PATH},
+    {"snapshot run", PathScope::PATH},
     {"sync", PathScope::NONE},
     {"warm", PathScope::PATH},
     {"remount", PathScope::NONE},
     {"umount", PathScope::NONE},
-    {"mirror add", PathScope::PATH, Consent::NONE, kMayFinalize},
+    {"mirror add", PathScope::PATH},
     {"mirror status", PathScope::PATH},
     {"mirror sync", PathScope::PATH, Consent::REFUSE},
     {"mirror verify", PathScope::PATH},
     {"mirror promote", PathScope::PATH},
-    {"mirror demote", PathScope::PATH, Consent::REFUSE, kMayFinalize},
+    {"mirror demote", PathScope::PATH, Consent::REFUSE},
     {"mirror rm", PathScope::PATH},
     {"mirror serve", PathScope::PATH},
     {"settings", PathScope::PATH},
@@ -159,10 +157,9 @@ const CommandRow* findCommand(std::string_view name) {
 }
 
 std::string commandTableText() {
-  std::vector<Cells> rows{{"COMMAND", "SCOPE", "WITHOUT --yes", "MAY FINALIZE AN UPGRADE"}};
+  std::vector<Cells> rows{{"COMMAND", "SCOPE", "WITHOUT --yes"}};
   for (const auto& row : kCommands)
-    rows.push_back({std::string(row.name), scopeText(row.scope), consentText(row.consent),
-                    row.mayFinalize ? "yes" : ""});
+    rows.push_back({std::string(row.name), scopeText(row.scope), consentText(row.consent)});
   return tableText(std::move(rows));
 }
 

@@ -34,7 +34,6 @@ struct CommandRow {
   std::string_view name;  // "node drain"
   PathScope scope;
   Consent consent = Consent::NONE;
-  bool mayFinalize = false;  // as tools/transfer/first_use.h describes
 };
 
 std::span<const CommandRow> commandTable();

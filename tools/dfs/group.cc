@@ -22,7 +22,7 @@ struct GroupRequest {
 };
 
 uint64_t memberCalled(ClusterClient& cluster, const std::string& word) {
-  auto status = groupStatus(cluster);
+  auto status = cluster.status();
   requireLeader(status);
   std::vector<uint64_t> meant;
   std::string list;
@@ -47,11 +47,11 @@ int listMembers(const Where& where, const GroupRequest& asked) {
   ClusterClient cluster(where, kGlanceMs);
   auto json = cluster.statusJson();
   auto report = status::parse<status::Cluster>(json);
-  requireGroup(report);
   if (asked.json) {
     std::cout << status::groupExcerpt(json) << "\n";
   } else {
-    std::cout << memberTable(report.nameservers) << shown(groupSummary(*report.group)) << "\n";
+    std::cout << memberTable(report.nameservers) << shown(groupSummary(report.group.value()))
+              << "\n";
   }
   return kExitOk;
 }

@@ -192,7 +192,7 @@ void explainNextSteps(Survivor& chosen, bool keepsMembers) {
 
 int recoverGroup(const Where& where, bool planOnly) {
   ClusterClient cluster(where);
-  auto status = groupStatus(cluster);
+  auto status = cluster.status();
   auto addresses = findNameservers(where);
   auto remembered = groupMemoryFor(addresses).remembered.addresses;
   addresses.insert(addresses.end(), remembered.begin(), remembered.end());

@@ -7,9 +7,6 @@
 
 namespace dfs {
 
-void requireGroup(const status::Cluster& status);   // throws if the server is too old to form one
 void requireLeader(const status::Cluster& status);  // throws (unreachable) with the reason
-
-status::Cluster groupStatus(ClusterClient& cluster);  // with or without a leader; requires a group
 
 }  // namespace dfs

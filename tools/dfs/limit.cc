@@ -11,7 +11,6 @@
 #include "tools/dfs/verb.h"
 #include "tools/files/report.h"
 #include "tools/status/load_text.h"
-#include "tools/transfer/first_use.h"
 #include "tools/transfer/remote.h"
 
 #include <nlohmann/json.hpp>
@@ -90,8 +89,6 @@ void printLimits(const LimitListing& listing, bool json) {
          limit.untilSec == 0 ? "never" : "in " + durationText(limit.untilSec - listing.now.sec)});
   }
   std::cout << (listing.entries.empty() ? "there are no limits\n" : tableText(kj::mv(rows)));
-  for (auto& client : listing.olderClients)
-    std::cout << ignoresLimitsText(client.machine, client.what);
 }
 
 // --- the verbs ---
@@ -102,11 +99,6 @@ void checkLimitCall(Errno err) {
         kExitDenied,
         "only root and the owner of the cluster's root directory can manage limits, and not "
         "on a restricted client");
-  }
-  if (err == Errno::NOT_SUP) {
-    failCommand(
-        kExitFailed,
-        "this cluster is too old for limits; upgrade its servers, then run `dfs upgrade finalize`");
   }
   if (err == Errno::OVERFLOW) {
     failCommand(kExitFailed, "there are " + std::to_string(kLoadLimitsMax) +
@@ -133,10 +125,8 @@ Task<void> changeLimit(Remote& remote, LoadLimit limit, uint32_t forSec, bool js
   auto subject = limitSubjectText(limit);
   if (old.entries.empty() && !limit.hasRates())
     failCommand(kExitNotFound, subject + " has no limit; `dfs limit ls` lists them");
-  auto firstUse = co_await FirstUse::begin(remote, Feature::LOAD_LIMITS);
   auto err =
       co_await remote.answered(remote.vfs().loadLimits().set(limit, forSec, remote.caller()));
-  co_await firstUse.end();
   checkLimitCall(err);
   if (!json && !old.entries.empty()) {
     std::cout << (limit.hasRates() ? "replaced" : "removed") << " the limit of " << shown(subject)
@@ -192,11 +182,9 @@ void addLimit(Tool& tool) {
                         [&](Remote& r) { return changeLimit(r, limit, forSec, a->json); });
   });
 
-  tool.setAction(addVerb("ls", "List the limits, and the clients that are too old to obey", false),
-                 [&tool, a]() {
-                   return runLimitVerb(tool.where,
-                                       [&](Remote& r) { return listLimits(r, {}, a->json); });
-                 });
+  tool.setAction(addVerb("ls", "List the limits", false), [&tool, a]() {
+    return runLimitVerb(tool.where, [&](Remote& r) { return listLimits(r, {}, a->json); });
+  });
 
   tool.setAction(addVerb("rm", "Remove a limit", true), [&tool, a]() {
     auto limit = limitSubjectOf(*a);

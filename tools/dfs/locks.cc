@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <format>
 #include <iostream>
 #include <memory>
 #include <set>
@@ -89,8 +90,6 @@ std::vector<ListedLock> locksToBreak(const Where& where, const LocksOptions& opt
   });
   std::erase_if(
       locks, [&](auto& lock) { return lock.waiting || (options.pid && lock.pid != *options.pid); });
-  if (!locks.empty() && locks.front().session == 0)
-    failCommand(kExitFailed, "the name server is too old to break locks; upgrade it");
   return locks;
 }
 
@@ -130,12 +129,11 @@ int breakLocksOf(ClusterClient& cluster, const ListedLock& lock, bool force,
               << "; see `dfs locks`\n";
     return kExitFailed;
   }
-  bool isOld = err == Errno::NOT_SUP;
-  std::cerr << "dfs: the mount of " << who
-            << (isOld ? " is too old to give up a single lock"
-                      : " has not released the lock yet; it may be waiting for a store")
-            << ". --force ends its session, and all its programs lose their locks\n";
-  return isOld ? kExitUnsafe : kExitTimeout;
+  std::cerr << std::format(
+      "dfs: the mount of {} has not released the lock yet; it may be waiting for a store. --force "
+      "ends its session, and all its programs lose their locks\n",
+      who);
+  return kExitTimeout;
 }
 
 int breakListedLocks(const Where& where, const LocksOptions& options) {

@@ -17,8 +17,6 @@ MountStatistics::MountStatistics(std::string mountpoint, const char* name)
         // The text, or in its place the errno.
         std::string text(64 << 10, 0);
         auto bytes = getxattr(mountpoint_.c_str(), name, text.data(), text.size());
-        if (bytes < 0 && errno == ENODATA)
-          bytes = getxattr(mountpoint_.c_str(), kStatisticsOldName, text.data(), text.size());
         return bytes < 0 ? std::to_string(errno) : text.substr(0, static_cast<size_t>(bytes));
       }) {}
 
@@ -26,12 +24,7 @@ kj::Maybe<std::string> MountStatistics::within(uint64_t ms) {
   auto answer = asking_.within(ms);
   KJ_IF_MAYBE(text, answer) {
     if (text->starts_with("{")) return kj::mv(*text);
-    int reason = atoi(text->c_str());
-    if (reason == ENODATA)
-      failCommand(kExitFailed, mountpoint_ +
-                                   " was mounted by an older dfs-mount without statistics: unmount "
-                                   "it and mount it again");
-    failOnPath(mountpoint_, reason);
+    failOnPath(mountpoint_, atoi(text->c_str()));
   }
   return nullptr;
 }

@@ -28,8 +28,6 @@ int showStores(const Where& where, const NodeRequest& asked, StoreRenderer rende
   auto json = cluster.statusJson();
   auto report = status::parse<status::Cluster>(json);
   requireLeader(report);
-  if (!report.backup)
-    failCommand(kExitFailed, "this name server is too old for that; `dfs status` lists its stores");
   auto only = asked.store.empty() ? NodeId() : storeCalled(cluster.view(), asked.store).id;
   if (only) std::erase_if(report.stores, [only](auto& store) { return store.id != only.value; });
   std::cout << (asked.json ? status::storesExcerpt(json, only) + "\n" : render(report.stores));

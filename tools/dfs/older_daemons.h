@@ -16,7 +16,7 @@ struct DaemonVersion {
 };
 
 std::vector<DaemonVersion> daemonVersions(ClusterClient& cluster, const status::Cluster& status);
-// The name server may be too old to know, so stores are asked from here, for half a second at most.
+// The leader does not know the versions of the stores, so this asks them, for half a second at most.
 std::string newestVersion(const std::vector<DaemonVersion>& daemons);  // or this program's
 
 std::optional<status::Issue> olderDaemonsNotice(ClusterClient& cluster,

@@ -42,8 +42,7 @@ int remountOne(const MountLine& mount, const std::string& program) {
   // A user's directory is below /tmp, where it may lead to anybody's socket.
   if (socket == nullptr || peerUid(socket) != mount.owner) {
     return fail(kExitFailed,
-                "its process has ended, runs in a container, or is too old for this; unmount it "
-                "and mount it again");
+                "its process has ended, or runs in a container; unmount it and mount it again");
   }
   send(socket, program.data(), program.size(), MSG_NOSIGNAL);
   shutdown(socket, SHUT_WR);

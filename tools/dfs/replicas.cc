@@ -30,10 +30,7 @@ uint8_t parseReplicaCount(const std::string& text) {
 uint32_t currentReplicas(ClusterClient& cluster) {
   auto status = cluster.status();
   requireLeader(status);
-  auto count = status.settings.effectiveReplicas;
-  if (!count)
-    failCommand(kExitFailed, "this name server is too old for that: upgrade and restart it");
-  return *count;
+  return status.settings.effectiveReplicas.value();
 }
 
 void checkScope(const Where& where, uint8_t wanted, bool lowers) {

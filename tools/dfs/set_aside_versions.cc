@@ -1,5 +1,7 @@
 #include "tools/dfs/set_aside_versions.h"
 
+#include <format>
+
 namespace dfs {
 namespace {
 
@@ -81,8 +83,7 @@ SetAsideSurvey surveySetAside(ClusterClient& cluster, const std::string& top) {
     std::vector<SetAsideVersion> versions;
     auto failure = kj::runCatchingExceptions([&]() { versions = versionsAt(cluster, node); });
     KJ_IF_MAYBE(e, failure) {
-      bool isOlder = e->getType() == kj::Exception::Type::UNIMPLEMENTED;
-      if (!isOlder) survey.silent.push_back(node.name + " (" + e->getDescription().cStr() + ")");
+      survey.silent.push_back(std::format("{} ({})", node.name, e->getDescription().cStr()));
     }
     for (auto& version : versions) {
       cluster.acrossFailovers([&]() { version.places = placesOf(cluster, version.block); });

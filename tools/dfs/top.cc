@@ -21,15 +21,8 @@ struct TopRequest {
 
 status::ClusterLoad askLoad(ClusterClient& cluster) {
   std::string json;
-  auto failure = kj::runCatchingExceptions([&]() {
-    cluster.acrossFailovers(
-        [&]() { json = cluster.ask(cluster.admin().loadRequest().send()).getJson(); });
-  });
-  KJ_IF_MAYBE(e, failure) {
-    if (e->getType() == kj::Exception::Type::UNIMPLEMENTED)
-      failCommand(kExitFailed, "the name servers are too old to report load; upgrade them");
-    kj::throwFatalException(kj::mv(*e));
-  }
+  cluster.acrossFailovers(
+      [&]() { json = cluster.ask(cluster.admin().loadRequest().send()).getJson(); });
   return status::parse<status::ClusterLoad>(json);
 }
 

@@ -93,15 +93,6 @@ int Unmount::awaitEnd(const std::function<bool()>& isSaved) {
   return kExitOk;
 }
 
-bool hasOwnNote(const MountLine& mount) {
-  OpenMountNote note(makedev(mount.major, mount.minor), mount.owner);
-  auto evidence = note.evidence();
-  if (evidence != OpenMountNote::Evidence::PROCESS)
-    return evidence != OpenMountNote::Evidence::NONE;
-  KJ_IF_MAYBE(told, askMountNote(mount)) return told->pid == note.pid();
-  return true;
-}
-
 int unmountWithoutNote(const MountLine& mount, bool lazy) {
   // Nothing would tell afterwards whether its writes were saved, so they are flushed first.
   bool mayUnmount = geteuid() == 0 || geteuid() == mount.owner;
@@ -134,7 +125,8 @@ int unmount(const std::string& given, bool lazy) {
   if (!mount.isDfs())
     failCommand(kExitNotFound, "no DFS is mounted at " + (path.empty() ? "\"\"" : path));
   auto device = makedev(mount.major, mount.minor);
-  if (!hasOwnNote(mount)) return unmountWithoutNote(mount, lazy);
+  if (!OpenMountNote(device, mount.owner).isOfPresentMount())
+    return unmountWithoutNote(mount, lazy);
   // Only the successor of a crashed process knows whether writes were lost.
   pollUntil(kRecoveryMs, [&]() { return !OpenMountNote(device, mount.owner).awaitsRecovery(); });
   OpenMountNote note(device, mount.owner);

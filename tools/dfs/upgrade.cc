@@ -9,7 +9,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include <algorithm>
 #include <cstring>
 #include <iostream>
 
@@ -45,8 +44,6 @@ void printOlderMounts(const std::vector<status::Session>& mounts) {
   std::cout << "\n"
             << tableText(kj::mv(rows))
             << "install the new version on these hosts, and run `dfs remount --all` there\n";
-  if (std::ranges::any_of(mounts, [](auto& mount) { return !mount.version; }))
-    std::cout << "those of unknown version are too old for that: unmount and mount them again\n";
 }
 
 void printStoreFormats(const std::vector<status::Store>& stores) {
@@ -61,7 +58,6 @@ void printStoreFormats(const std::vector<status::Store>& stores) {
 
 std::vector<std::string> unconvertedStores(const status::Cluster& status) {
   std::vector<std::string> names;
-  if (!supports(status.group->format, Feature::STORE_TREE_INDEX)) return names;
   for (const auto& store : status.stores) {
     if (store.blocksToConvert != 0 || (store.format != 0 && store.format < kStoreFormat))
       names.push_back(store.name);
@@ -71,12 +67,13 @@ std::vector<std::string> unconvertedStores(const status::Cluster& status) {
 
 int showUpgrade(const Where& where, bool json) {
   ClusterClient cluster(where, kGlanceMs);
-  auto status = groupStatus(cluster);
+  auto status = cluster.status();
   requireLeader(status);
   auto daemons = daemonVersions(cluster, status);
   auto newest = newestVersion(daemons);
   auto mounts = olderMounts(status, newest);
-  uint32_t format = status.group->format, formatMax = status.group->formatMax;
+  const auto& group = status.group.value();
+  uint32_t format = group.format, formatMax = group.formatMax;
   auto listed = nlohmann::json::array();
   std::vector<Cells> rows{{"DAEMON", "VERSION", "READS FORMAT"}};
   size_t older = 0, silent = 0;
@@ -123,7 +120,7 @@ int showUpgrade(const Where& where, bool json) {
 
 int finalizeUpgrade(const Where& where, bool yes) {
   ClusterClient cluster(where);
-  requireLeader(groupStatus(cluster));
+  requireLeader(cluster.status());
   auto answer = askLeader(cluster, [yes](schema::Group::Client group) {
     auto request = group.finalizeRequest();
     request.setPlanOnly(!yes);

@@ -65,7 +65,7 @@ std::string shortfall(const status::ClientCache& before, const status::ClientCac
   // Of one pass. Whatever it has evicted may be a part of these files.
   if (!after.trouble.empty()) return after.trouble;
   if (after.skippedBytes > before.skippedBytes || after.queuedBytes > 0)
-    return "its disk does not keep up, or stores run an older version; see `dfs upgrade status`";
+    return "its disk does not keep up";
   if (after.evictedBytes > before.evictedBytes && after.missBytes > before.missBytes)
     return "it holds only " + size(after.bytes) +
            ", with other data; empty the cache by removing its directory, raise cache_size (or "

@@ -79,7 +79,7 @@ class OwnLockWaits {
  private:
   std::vector<status::PendingRequest> ask() {
     std::vector<status::PendingRequest> all;
-    (void)kj::runCatchingExceptions([&]() {  // an older mount does not know the name
+    (void)kj::runCatchingExceptions([&]() {  // The mount may have died meanwhile.
       MountStatistics statistics(mountpoint_, kLockHoldersName);
       auto answer = statistics.within(kGlanceMs);
       KJ_IF_MAYBE(text, answer) all = status::parse<status::Mount>(*text).waiting;

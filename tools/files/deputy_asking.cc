@@ -21,8 +21,7 @@ kj::AutoCloseFd connectToMount(uint64_t device) {
   auto connection = connectUnix(deputySocket(device));
   if (connection.get() < 0) {
     failCommand(kExitDenied,
-                "this needs root here: the mount does not accept user commands; it may be dead, or "
-                "an older version");
+                "this needs root here: the mount does not accept user commands, and may be dead");
   }
   return connection;
 }

@@ -81,10 +81,8 @@ Task<void> diffSnapshots(Job& job, const FileOptions& options, Operand operand) 
   auto err =
       co_await job.remote().answered<Errno>(listPathChanges(job.tree().host(), scope, print));
   co_await job.print(text);
-  explainRefusal(
-      operand, err,
-      {{Errno::NO_ENT, "a snapshot was removed meanwhile; the list is incomplete"},
-       {Errno::NOT_SUP, "this cluster cannot compare snapshots; upgrade its name servers"}});
+  explainRefusal(operand, err,
+                 {{Errno::NO_ENT, "a snapshot was removed meanwhile; the list is incomplete"}});
 }
 
 }  // namespace dfs

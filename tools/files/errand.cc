@@ -90,12 +90,12 @@ void eachField(auto& coder, Errand& errand) {
 }
 
 void eachOptionalField(auto& coder, Errand& errand) {
-  // They come last, and only if one is set: an older deputy refuses them.
+  // These and the following come after the operands. Release 0.12.0 leaves out those at the end
+  // that are not set.
   coder.fields(errand.options.dryRun, errand.options.force, errand.columns);
 }
 
 void eachUsageField(auto& coder, Errand& errand) {
-  // Likewise, after those.
   coder.fields(errand.options.byUser, errand.options.ofHistory);
 }
 
@@ -131,15 +131,10 @@ std::string encodeErrand(Errand errand) {
   eachField(out, errand);
   out.field(errand.operands.size());
   for (auto& operand : errand.operands) out.field(operand);
-  bool hasCold = !errand.options.cold.isEmpty();
-  bool hasPolicy =
-      errand.options.enforce || errand.options.unenforce || errand.options.each || hasCold;
-  bool hasUsage = errand.options.byUser || errand.options.ofHistory || hasPolicy;
-  if (errand.options.dryRun || errand.options.force || errand.columns > 0 || hasUsage)
-    eachOptionalField(out, errand);
-  if (hasUsage) eachUsageField(out, errand);
-  if (hasPolicy) eachPolicyField(out, errand);
-  if (hasCold) eachColdField(out, errand);
+  eachOptionalField(out, errand);
+  eachUsageField(out, errand);
+  eachPolicyField(out, errand);
+  eachColdField(out, errand);
   return out.bytes;
 }
 

@@ -9,7 +9,6 @@
 #include "fuse-client/vfs/snapshots.h"
 #include "tools/files/files.h"
 #include "tools/restore/restore.h"
-#include "tools/transfer/first_use.h"
 
 #include <filesystem>
 
@@ -187,21 +186,11 @@ Task<KeepRule> changeRule(Job& job, const FileOptions& options, Operand operand,
     if (!options.days && !options.minAgeSec) co_return old;
   }
   auto rule = wantedRule(options, old);
-  std::optional<FirstUse> firstUse;
-  if (options.enforce)
-    firstUse = co_await FirstUse::begin(job.remote(), Feature::ENFORCED_RETENTION, options.yes);
   auto set = co_await job.remote().answered(
       job.tree().vfs().past().keep(directory, rule, job.tree().caller()));
-  if (firstUse) co_await firstUse->end();
   if (set.ok()) co_return kj::mv(*set);
   if (set.err() == Errno::PERM)
     failCommand(kExitDenied, operand.given + ": " + whyRuleIsDenied(options, old));
-  if (set.err() == Errno::NOT_SUP && options.enforce) {
-    failCommand(kExitFailed, operand.given +
-                                 ": the rule is not enforced; upgrade the name servers, run `dfs "
-                                 "upgrade finalize`, and repeat this command. Name servers before "
-                                 "0.9.0 have set it as an ordinary rule: see `dfs keep`");
-  }
   if (set.err() == Errno::INVAL && options.inherit) {
     failCommand(kExitUsage,
                 operand.given + ": the root has no parent to inherit from; --days 0 keeps nothing");

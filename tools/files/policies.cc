@@ -11,7 +11,6 @@
 #include "fuse-client/vfs/quotas.h"
 #include "tools/files/cold_report.h"
 #include "tools/files/refusal.h"
-#include "tools/transfer/first_use.h"
 
 #include <algorithm>
 #include <cstring>
@@ -104,15 +103,6 @@ void refuseUnmet(const Operand& operand, const PolicyPlan& plan, bool changesOnl
     failCommand(kExitFailed, operand.given + ": " + plan.coldAfter.obstacle);
 }
 
-void explainColdRefusal(const Operand& operand, std::optional<ColdRule> cold, Errno err) {
-  if (err != Errno::NOT_SUP || !cold.value_or(ColdRule()))
-    return explainPolicyRefusal(operand, err);
-  explainRefusal(operand, err,
-                 {{Errno::NOT_SUP,
-                   "this cluster cannot keep cold data yet; upgrade its servers, then run `dfs "
-                   "upgrade finalize`"}});
-}
-
 Task<void> consentToLowering(Job& job, const FileOptions& options, Operand operand,
                              PolicyPlan plan) {
   auto lowering = loweringText(plan);
@@ -159,12 +149,9 @@ Task<void> changePolicy(Job& job, const FileOptions& options, Operand operand, b
     refuseUnmet(operand, plan,
                 cold.rule && old.directory == directory->ino && wanted == old.policy);
   co_await consentToLowering(job, options, operand, plan);
-  auto firstUse = co_await FirstUse::begin(
-      job.remote(), plan.cold ? Feature::COLD_DATA : Feature::STORAGE_CLASSES, options.yes);
   auto err = co_await job.remote().answered(job.tree().vfs().policies().set(
       directory->ino, wanted, old.policy, job.tree().caller(), cold));
-  co_await firstUse.end();
-  explainColdRefusal(operand, cold.rule, err);
+  explainPolicyRefusal(operand, err);
 
   auto unconverted = co_await unconvertedAtMost(job, directory->ino, old, plan, operand);
   auto record = outlookRecord(operand, plan);
@@ -216,10 +203,7 @@ std::string applyCommand(const Operand& directory) {
 void explainPolicyRefusal(const Operand& operand, Errno err) {
   explainRefusal(
       operand, err,
-      {{Errno::NOT_SUP,
-        "this cluster has no storage policies yet; upgrade its name servers, then run `dfs upgrade "
-        "finalize`"},
-       {Errno::CHANGED, "somebody has changed its policy meanwhile; see `dfs policy show`"},
+      {{Errno::CHANGED, "somebody has changed its policy meanwhile; see `dfs policy show`"},
        {Errno::RANGE, "the stores can no longer meet this policy; see `dfs status`"},
        {Errno::NO_SPACE, "the cluster has no room for another policy"}});
 }

@@ -5,7 +5,6 @@
 #include "common/text/size_text.h"
 #include "tools/files/files.h"
 #include "tools/files/refusal.h"
-#include "tools/transfer/first_use.h"
 
 #include <algorithm>
 
@@ -94,10 +93,8 @@ Task<void> setOwnQuota(Job& job, const FileOptions& options, Operand operand, Di
     if (!old.eachLimit.isZero()) why += "; --each removes that of its subdirectories";
     explainRefusal(operand, Errno::NO_ENT, {{Errno::NO_ENT, why.c_str()}});
   }
-  auto firstUse = co_await FirstUse::begin(job.remote(), Feature::QUOTAS);
   auto err = co_await job.remote().answered(
       job.tree().vfs().quotas().set(old.directory, limit, job.tree().caller()));
-  co_await firstUse.end();
   explainRefusal(operand, err,
                  {{Errno::PERM, kWhoChangesQuotas},
                   {Errno::NO_SPACE, "the cluster has no room for another quota"}});
@@ -110,17 +107,12 @@ Task<void> setQuotaForEach(Job& job, const FileOptions& options, Operand operand
   if (limit.isZero() && old.eachLimit.isZero())
     explainRefusal(operand, Errno::NO_ENT,
                    {{Errno::NO_ENT, "it has no quota for each subdirectory"}});
-  auto firstUse = co_await FirstUse::begin(job.remote(), Feature::DEFAULT_QUOTAS);
   auto err =
       co_await job.remote().answered(quotas.setDefault(old.directory, limit, job.tree().caller()));
-  co_await firstUse.end();
   explainRefusal(operand, err,
                  {{Errno::PERM, kWhoChangesQuotas},
                   {Errno::NO_SPACE, "the cluster has no room for another quota"},
-                  {Errno::OVERFLOW, "--each needs a directory with at most 65,536 entries"},
-                  {Errno::NOT_SUP,
-                   "this cluster does not support --each yet; upgrade its name servers, then run "
-                   "`dfs upgrade finalize`"}});
+                  {Errno::OVERFLOW, "--each needs a directory with at most 65,536 entries"}});
   auto below =
       co_await unlessRefused(job, quotas.list(old.directory, job.tree().caller()), operand);
   for (auto& one : below) {
@@ -134,11 +126,7 @@ Task<void> setQuotaForEach(Job& job, const FileOptions& options, Operand operand
 Task<void> setQuota(Job& job, const FileOptions& options, Operand operand) {
   job.tree().followOnlyTrustedLinks();  // an administrator need not be root
   auto directory = co_await job.findDirectory(operand);
-  auto& quotas = job.tree().vfs().quotas();
-  auto old = co_await job.remote().answered(quotas.usage(directory->ino, Freshness::COMMITTED));
-  if (old.err() != Errno::NOT_SUP) explainRefusal(operand, old.err());  // set() raises the format
-  auto before = old.ok() ? *old : DirectoryUsage();
-  before.directory = directory->ino;
+  auto before = co_await usageOf(job, directory, operand, Freshness::COMMITTED);
   auto* set = options.each ? setQuotaForEach : setOwnQuota;
   co_await set(job, options, operand, before);
   auto now = co_await usageOf(job, directory, operand, Freshness::COMMITTED);

@@ -11,11 +11,6 @@ void explainRefusal(const Operand& operand, Errno err, Reasons reasons) {
   for (auto [known, reason] : reasons) {
     if (err == known) failCommand(exitCodeOf(toHost(err)), operand.given + ": " + reason);
   }
-  if (err == Errno::NOT_SUP) {
-    failCommand(kExitFailed, operand.given +
-                                 ": this cluster has no quotas and snapshots yet; upgrade its name "
-                                 "servers, then run `dfs upgrade finalize`");
-  }
   if (err == Errno::BUSY) {
     failCommand(
         kExitTimeout,

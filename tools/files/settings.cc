@@ -111,10 +111,8 @@ class SettingsExport {
     auto directory = co_await job_.findDirectory(top_, kToSearch);
     auto all = co_await job_.remote().answered(
         vfs_.offsite().settingsBelow(directory->ino, job_.tree().caller()));
-    explainRefusal(
-        top_, all.err(),
-        {{Errno::PERM, "only an administrator can export the settings"},
-         {Errno::NOT_SUP, "this cluster cannot export settings; upgrade its name servers"}});
+    explainRefusal(top_, all.err(),
+                   {{Errno::PERM, "only an administrator can export the settings"}});
     std::ranges::stable_sort(*all, {}, &PathSettings::path);
     if (all->empty() || !all->front().path.empty()) all->emplace(all->begin());
     co_await addInherited(directory->ino, all->front());
@@ -145,8 +143,8 @@ class SettingsExport {
     }
     auto usage = co_await job_.remote().answered(
         vfs_.quotas().usage(directory, Quotas::Freshness::COMMITTED));
-    if (usage.err() != Errno::NOT_SUP) explainRefusal(top_, usage.err());
-    if (usage.ok() && usage->isDefault) top.limit = usage->limit;
+    explainRefusal(top_, usage.err());
+    if (usage->isDefault) top.limit = usage->limit;
   }
 
   Task<void> noteEnclosingQuota(HeldInode directory) {
@@ -161,7 +159,6 @@ class SettingsExport {
 
   Task<void> addLoadLimits(bool isWholeCluster) {
     auto limits = co_await job_.remote().answered(vfs_.loadLimits().list(job_.tree().caller()));
-    if (limits.err() == Errno::NOT_SUP) co_return;
     explainRefusal(top_, limits.err());
     std::erase_if(limits->entries, [](auto& one) { return one.limit.untilSec != 0; });
     if (isWholeCluster) {

@@ -10,7 +10,6 @@
 #include "fuse-client/paths/snapshot_search.h"
 #include "tools/files/files.h"
 #include "tools/files/refusal.h"
-#include "tools/transfer/first_use.h"
 
 namespace dfs {
 namespace {
@@ -39,19 +38,13 @@ Task<SnapshotInfo> ownSnapshot(Job& job, Operand operand, std::string name) {
 
 Task<void> changeHold(Job& job, const FileOptions& options, Operand operand, bool onHold) {
   auto snapshot = co_await ownSnapshot(job, operand, options.snapshot);
-  auto firstUse =
-      co_await FirstUse::begin(job.remote(), onHold ? Feature::SNAPSHOT_HOLDS : Feature::SNAPSHOTS);
   auto err = co_await job.remote().answered(
       job.tree().vfs().snapshots().setHold(snapshot.id, onHold, job.tree().caller()));
-  co_await firstUse.end();
   if (err == Errno::NO_ENT) failNoSnapshot(operand, options.snapshot);
   explainRefusal(
       operand, err,
       {{Errno::PERM, onHold ? "only its creator or an administrator can hold a snapshot"
-                            : "only who holds a snapshot, or an administrator, can release it"},
-       {Errno::NOT_SUP,
-        "this cluster has no holds yet; upgrade its name servers, then run `dfs upgrade "
-        "finalize`"}});
+                            : "only who holds a snapshot, or an administrator, can release it"}});
   snapshot.onHold = onHold;
   co_await job.report(
       options.json, snapshotRecord(snapshot, operand),
@@ -62,10 +55,8 @@ Task<void> changeSchedule(Job& job, HeldInode directory, SnapshotSchedule schedu
                           std::optional<uint32_t> owner = {}) {
   auto caller = job.tree().caller();
   if (owner) caller = {.uid = *owner, .gid = *owner};
-  auto firstUse = co_await FirstUse::begin(job.remote(), Feature::SNAPSHOTS);
   auto err = co_await job.remote().answered(
       job.tree().vfs().snapshots().schedule(directory->ino, schedule, caller));
-  co_await firstUse.end();
   auto who = std::string(kWhoTakesSnapshots) + " or another user has set the schedule";
   explainRefusal(operand, err,
                  {{Errno::PERM, who.c_str()},
@@ -78,10 +69,8 @@ Task<void> changeSchedule(Job& job, HeldInode directory, SnapshotSchedule schedu
 
 Task<void> takeSnapshot(Job& job, const FileOptions& options, Operand operand) {
   auto directory = co_await job.findDirectory(operand);
-  auto firstUse = co_await FirstUse::begin(job.remote(), Feature::SNAPSHOTS);
   auto made = co_await job.remote().answered(
       job.tree().vfs().snapshots().create(directory->ino, options.snapshot, job.tree().caller()));
-  co_await firstUse.end();
   explainNoSnapshot(operand, made.err());
   auto line = "created " + operand.below(std::string("/") + kSnapName + "/" + made->name).given;
   auto record = snapshotRecord(*made, operand);

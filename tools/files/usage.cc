@@ -62,8 +62,7 @@ Task<void> UsageReport::showHistory(Operand operand) {
   auto directory = co_await job_.findDirectory(operand, kToRead | kToSearch);
   auto owners = co_await job_.remote().answered(
       job_.tree().vfs().quotas().history(directory->ino, job_.tree().caller()));
-  explainRefusal(operand, owners.err(),
-                 {{Errno::NOT_SUP, "the name servers are too old for --history; upgrade them"}});
+  explainRefusal(operand, owners.err());
   owners_ = kj::mv(*owners);
   co_await printOwners(operand);
 }
@@ -128,13 +127,9 @@ Task<void> UsageReport::run(Operand operand) {
   if (!job_.tree().isPast(*top)) {
     auto known = co_await job_.remote().answered(
         job_.tree().vfs().quotas().usage(top->ino, Quotas::Freshness::CURRENT));
-    if (known.err() == Errno::NOT_SUP) {
-      whyWalk = "the cluster keeps no totals before `dfs upgrade finalize`";
-    } else {
-      explainRefusal(operand, known.err());
-      whyWalk = known->complete ? "" : "the cluster is still computing its totals";
-      total = known->used;
-    }
+    explainRefusal(operand, known.err());
+    whyWalk = known->complete ? "" : "the cluster is still computing its totals";
+    total = known->used;
   }
   walks_ = !whyWalk.empty();
   if (walks_) job_.progress().say("dfs: " + operand.given + ": walking the tree: " + whyWalk);

@@ -71,8 +71,6 @@ class Watcher {
     if (options_.once)
       reading = withTimeout(job_.remote().env(), 9 * kWatchWaitMs, kj::mv(reading));
     auto page = co_await kj::mv(reading);
-    if (page.err() == Errno::NOT_SUP)
-      failCommand(kExitFailed, "this cluster has no change feed; upgrade its name servers");
     if (page.err() == Errno::NO_ENT) failGone();
     if (!page.ok()) failErrno(operand_.given, page.err());
     cursor_ = page->next;

@@ -105,10 +105,10 @@ void LostFinder::spareSetAside(Losses& losses) {
     if (loss.isCertain) lost.insert(loss.row.block);
   }
   const auto& view = picture_.view;
-  if (lost.empty() || !supports(view.format, Feature::OUTAGE_RECORDS)) return;
+  if (lost.empty()) return;
   bool isUnknown = false;
   for (const auto& [id, node] : view.nodes) {
-    if (node.setAside.count == 0 && supports(view.format, Feature::SAFETY_RECORDS)) continue;
+    if (node.setAside.count == 0 && isFinalized(view.format)) continue;
     askStore(id, [&](auto admin) { kept.merge(setAsideAt(admin, lost)); });
     if (node.setAside.count == 0 || (node.online && !picture_.silent.contains(id))) continue;
     isUnknown = true;  // only the store knows of which blocks its versions are

@@ -98,13 +98,7 @@ uint64_t LostRemover::purge(const Losses& losses) {
   uint64_t kept = 0;
   for (auto next = losses.begin(); next != losses.end();) {
     auto end = next + std::min<ptrdiff_t>(losses.end() - next, LostFinder::kBatchMax);
-    auto failure = kj::runCatchingExceptions([&]() {
-      cluster_.acrossFailovers([&]() { kept += purgeBatch({next, end}); });
-    });
-    KJ_IF_MAYBE(e, failure) {
-      if (errnoOf(*e) != Errno::NOT_SUP) kj::throwFatalException(kj::mv(*e));
-      return 0;  // with an older name server they expire as usual
-    }
+    cluster_.acrossFailovers([&]() { kept += purgeBatch({next, end}); });
     next = end;
   }
   return kept;

@@ -3,6 +3,8 @@
 #include "tools/rescue/changed_files.h"
 #include "tools/rescue/fragment_list.h"
 
+#include <format>
+
 namespace dfs::fsck {
 namespace {
 
@@ -88,15 +90,7 @@ Picture look(ClusterClient& cluster) {
     }
     atEnd = answer.getAtEnd() || answer.getBlocks().size() == 0;
   }
-  auto failure = kj::runCatchingExceptions([&]() { picture.used = listUses(cluster); });
-  KJ_IF_MAYBE(e, failure) {
-    if (errnoOf(*e) != Errno::NOT_SUP) kj::throwFatalException(kj::mv(*e));
-    // An older name server tells one row for each block.
-    for (auto& [block, one] : picture.named) {
-      if (one.use == schema::Admin::Use::ROW)
-        picture.used.push_back({{block, InodeId(one.ino), one.index, one.end}});
-    }
-  }
+  picture.used = listUses(cluster);
   return picture;
 }
 
@@ -112,7 +106,6 @@ std::string pathOfInode(ClusterClient& cluster, uint64_t ino) {
 
 std::vector<std::string> pathsOfRow(ClusterClient& cluster, const BlockUse& row, uint32_t fromByte,
                                     uint64_t writtenIn = 0) {
-  // As Admin.blockPaths; empty if the name server is older.
   auto request = cluster.admin().blockPathsRequest();
   request.getUse().setBlock(row.block.value);
   request.getUse().setIno(row.ino.value);
@@ -120,15 +113,10 @@ std::vector<std::string> pathsOfRow(ClusterClient& cluster, const BlockUse& row,
   request.setFromByte(fromByte);
   request.setWrittenIn(writtenIn);
   std::vector<std::string> paths;
-  auto failure = kj::runCatchingExceptions([&]() {
-    auto answer = cluster.ask(request.send());
-    for (auto path : answer.getPaths()) paths.emplace_back(path.asChars().begin(), path.size());
-    if (answer.getMore() != 0)
-      paths.back() += " (and " + std::to_string(answer.getMore()) + " older snapshots)";
-  });
-  KJ_IF_MAYBE(e, failure) {
-    if (errnoOf(*e) != Errno::NOT_SUP) kj::throwFatalException(kj::mv(*e));
-  }
+  auto answer = cluster.ask(request.send());
+  for (auto path : answer.getPaths()) paths.emplace_back(path.asChars().begin(), path.size());
+  if (answer.getMore() != 0)
+    paths.back() += std::format(" (and {} older snapshots)", answer.getMore());
   return paths;
 }
 

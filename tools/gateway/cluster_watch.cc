@@ -61,8 +61,7 @@ Task<void> ClusterWatch::whenReady() {
 }
 
 template <typename T>
-Task<T> ClusterWatch::ask(kj::Function<kj::Promise<T>(schema::Admin::Client)> question,
-                          const char* subject) {
+Task<T> ClusterWatch::ask(kj::Function<kj::Promise<T>(schema::Admin::Client)> question) {
   auto asked =
       kj::Promise<capnp::Capability::Client>(admin_.reach(kElectionMs))
           .then([&question](capnp::Capability::Client door) {
@@ -70,11 +69,6 @@ Task<T> ClusterWatch::ask(kj::Function<kj::Promise<T>(schema::Admin::Client)> qu
           });
   auto answer = co_await attempt(withTimeout(env_, kStatusMs, kj::mv(asked)));
   KJ_IF_MAYBE(value, answer.value) co_return kj::mv(*value);
-  KJ_IF_MAYBE(e, answer.failure) {
-    if (e->getType() == kj::Exception::Type::UNIMPLEMENTED)
-      refuse(409,
-             std::string("the name servers are too old to report ") + subject + "; upgrade them");
-  }
   admin_.disconnect();
   refuseAway();
 }
@@ -83,14 +77,14 @@ Task<std::string> ClusterWatch::status() {
   auto question = [](schema::Admin::Client admin) {
     return admin.statusRequest().send().then(kJsonOfAnswer);
   };
-  return ask<std::string>(kj::mv(question), "their status");
+  return ask<std::string>(kj::mv(question));
 }
 
 Task<std::string> ClusterWatch::load() {
   auto question = [](schema::Admin::Client admin) {
     return admin.loadRequest().send().then(kJsonOfAnswer);
   };
-  return ask<std::string>(kj::mv(question), "load");
+  return ask<std::string>(kj::mv(question));
 }
 
 Task<ClusterWatch::LockPage> ClusterWatch::locks(uint64_t aboveIno) {
@@ -102,7 +96,7 @@ Task<ClusterWatch::LockPage> ClusterWatch::locks(uint64_t aboveIno) {
                       answer.getAtEnd() || answer.getLocks().size() == 0};
     });
   };
-  return ask<LockPage>(kj::mv(question), "locks");
+  return ask<LockPage>(kj::mv(question));
 }
 
 Task<void> ClusterWatch::sampleTraffic() {

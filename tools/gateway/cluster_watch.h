@@ -33,8 +33,7 @@ class ClusterWatch {
   std::vector<page::TrafficSample> traffic() const { return traffic_.samples(env_.clock.bootMs()); }
 
  private:
-  template <typename T>
-  Task<T> ask(kj::Function<kj::Promise<T>(schema::Admin::Client)> question, const char* subject);
+  template <typename T> Task<T> ask(kj::Function<kj::Promise<T>(schema::Admin::Client)> question);
 
   Env& env_;
   Vfs& vfs_;

@@ -16,12 +16,6 @@ LoadGrouping groupingAskedFor(const Call& call) {
   return LoadGrouping::PROGRAM;
 }
 
-Task<LimitListing> limitsInForce(Call& call, Caller caller) {
-  auto found = co_await call.tree.vfs().loadLimits().list(kj::mv(caller));
-  if (found.err() == Errno::NOT_SUP) co_return LimitListing();
-  co_return must(kj::mv(found));
-}
-
 Task<UserNamer> userNamer(Call& call, std::set<uint32_t> uids) {
   auto users = co_await call.services.userNames.of(kj::mv(uids));
   co_return UserNamer([users = kj::mv(users)](uint32_t uid) {
@@ -33,7 +27,7 @@ Task<Response> getLoad(Call& call, ClusterWatch& cluster, Caller caller) {
   auto grouping = groupingAskedFor(call);
   auto json = co_await cluster.load();
   auto load = viewOfLoad(status::parse<status::ClusterLoad>(json), grouping, std::nullopt);
-  auto limits = co_await limitsInForce(call, kj::mv(caller));
+  auto limits = co_await must(call.tree.vfs().loadLimits().list(kj::mv(caller)));
   std::set<uint32_t> uids;
   for (auto& row : load.rows) uids.insert(row.uid.value_or(kUnknownUid));
   for (auto& entry : limits.entries) uids.insert(entry.limit.uid);
@@ -99,8 +93,6 @@ Task<Response> postLimit(Call& call, Caller caller) {
   if (user.empty() == limit.machine.empty()) refuse(400, "name either a user or a machine");
   if (!user.empty()) limit.uid = co_await call.services.userNames.uidOf(user);
   auto err = co_await call.tree.vfs().loadLimits().set(limit, forSec, kj::mv(caller));
-  if (err == Errno::NOT_SUP)
-    refuse(409, "the cluster is too old for limits; upgrade it, and run `dfs upgrade finalize`");
   if (err == Errno::INVAL) refuse(400, "the machine's name is too long, or a rate is too high");
   if (err == Errno::OVERFLOW) refuse(409, "there are too many limits; remove some");
   must(err);

@@ -39,10 +39,8 @@ void refuseOutdatedPage(const Request& request, const Target& target, const std:
   if (!ofScript.empty() && ofScript != id)
     refuse(409, "your login has changed since this page was loaded; reload it");
   if (onlyReads(request.method)) return;
-  // A form that names no token is on a page of an older gateway, and may be of any login.
   auto ofForm = target.query.find(page::kPageTokenField);
-  if (ofForm != target.query.end() ? ofForm->second != id
-                                   : isLoginSecret(secret) && isNavigation(request)) {
+  if (ofForm != target.query.end() && ofForm->second != id) {
     refuse(409,
            "your login has changed since that page was loaded, so nothing was done; go back and "
            "reload it");

@@ -53,10 +53,6 @@ void failInMirror(const std::string& path, Errno err) {
                                    "its cluster, or another one has taken the mirror over");
     case Errno::PERM:
       failCommand(kExitDenied, path + ": only an administrator can use mirrors");
-    case Errno::NOT_SUP:
-      failCommand(kExitFailed, path +
-                                   ": this cluster has no mirrors yet; upgrade its name "
-                                   "servers, then run `dfs upgrade finalize`");
     case Errno::IO:
       failCommand(kExitFailed, path +
                                    ": input/output error; `dfs status` shows whether servers "

@@ -117,7 +117,6 @@ Task<SourceKind> MirrorRound::kindOfSource(Welcome welcome, std::vector<uint64_t
     if (!mayLackIt) co_return SourceKind::CONTAINED;
   }
   if (kind != SourceKind::MIRROR) co_return kind;
-  if (welcome.getContents() == SourceContents::UNKNOWN) co_return SourceKind::UNRELATED;
   bool hasMovedOn = commonOf(welcome) != 0 && !isKnown;
   co_return hasMovedOn || options_.keepsDiverged ? kind : SourceKind::UNRELATED;
 }
@@ -125,8 +124,6 @@ Task<SourceKind> MirrorRound::kindOfSource(Welcome welcome, std::vector<uint64_t
 Task<bool> MirrorRound::checkDivergence(Welcome welcome) {
   auto common = commonOf(welcome);
   bool replacesCopy = options_.full && !copy_.record().demoted && copy_.record().snapshot != 0;
-  // An older sender names no common snapshot unless it is the base.
-  if (replacesCopy && welcome.getContents() == SourceContents::UNKNOWN) co_return false;
   bool diverged = co_await copy_.hasDiverged(common, welcome.getBase() != 0, observer_);
   if (!diverged || options_.keepsDiverged || replacesCopy) co_return diverged;
   failCommand(kExitUnsafe,
@@ -137,17 +134,8 @@ Task<bool> MirrorRound::checkDivergence(Welcome welcome) {
                   "the source");
 }
 
-Task<bool> MirrorRound::needsFullUpdate(Welcome welcome) {
-  // An older sender can fill gaps only in that way.
-  if (welcome.getFetches() || welcome.getBase() == 0 || options_.newSource) co_return false;
-  auto gaps = co_await copy_.gapsInLastCopy();
-  co_return std::ranges::any_of(gaps, [](auto& gap) { return gap.kind != GapKind::UNAVAILABLE; });
-}
-
 Task<RoundResult> MirrorRound::update(Welcome welcome, std::optional<MirrorUpdate> interrupted) {
   auto base = welcome.getBase(), common = commonOf(welcome);
-  bool isBlocked = co_await needsFullUpdate(welcome);
-  if (isBlocked) co_return RoundResult::BLOCKED;
   bool diverged = false;
   if (!interrupted) diverged = co_await checkDivergence(welcome);
   auto begun = co_await start(base, interrupted);
@@ -158,7 +146,7 @@ Task<RoundResult> MirrorRound::update(Welcome welcome, std::optional<MirrorUpdat
     if (!isReady) co_return RoundResult::BLOCKED;
   }
   begun = co_await receiveSteps(begun);
-  begun = co_await fillGaps(begun, welcome.getFetches());
+  begun = co_await fillGaps(begun);
   applier_.reset();
   co_await copy_.commit(begun, gaps_);
   if (base != common) co_await copy_.releaseFormerBase(common);
@@ -251,7 +239,7 @@ Task<MirrorUpdate> MirrorRound::receiveSteps(MirrorUpdate update) {
   co_return update;
 }
 
-Task<MirrorUpdate> MirrorRound::fillGaps(MirrorUpdate update, bool canFetch) {
+Task<MirrorUpdate> MirrorRound::fillGaps(MirrorUpdate update) {
   auto& directory = copy_.directory();
   auto last = co_await copy_.lastCopy();
   bool mayHaveMarks =
@@ -265,7 +253,7 @@ Task<MirrorUpdate> MirrorRound::fillGaps(MirrorUpdate update, bool canFetch) {
   if (gaps.empty() && !hasResumed_) co_return update;
   co_await copy_.beginUpdate();
   co_await copy_.saveCheckpoint(update);
-  if (canFetch) co_await filler.fetch(gaps);
+  co_await filler.fetch(gaps);
   update.isResumable = gaps.empty();  // the steps would no longer fit the tree
   if (!update.isResumable) co_await copy_.saveCheckpoint(update);
   gaps_ = co_await filler.install(kj::mv(gaps));

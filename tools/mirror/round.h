@@ -57,9 +57,8 @@ class MirrorRound {
   Task<bool> checkDivergence(Welcome welcome);  // true: it has diverged, and may follow
   Task<MirrorUpdate> start(uint64_t base, std::optional<MirrorUpdate> interrupted);
   Task<void> accept();
-  Task<bool> needsFullUpdate(Welcome welcome);
   Task<MirrorUpdate> receiveSteps(MirrorUpdate update);  // returns it as of its last checkpoint
-  Task<MirrorUpdate> fillGaps(MirrorUpdate update, bool canFetch);  // likewise
+  Task<MirrorUpdate> fillGaps(MirrorUpdate update);      // likewise
   Task<void> confirm();
   Task<void> cleanUp(kj::Exception failure);
 

@@ -67,8 +67,7 @@ constexpr TransitionRow kRows[] = {
    await("the source is demoted too, and may have changes that are not here; `dfs mirror promote "
          "--planned` on either side ends that")},
   {State::DEMOTED, kUpdates, Source::UNRELATED,
-   await("the source is a mirror too; if it is to stay one, `dfs mirror sync --yes` follows it, "
-         "provided that it has version 0.6.0")},
+   await("the source is a mirror too; if it is to stay one, `dfs mirror sync --yes` follows it")},
   {kSealed, kUpdates, Source::UNREACHED,
    refuse(kExitUsage, "has no source yet; name it with `dfs mirror demote DIR SOURCE`")},
   {kSealed, kUpdates, Source::EMPTY,

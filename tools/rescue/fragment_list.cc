@@ -3,10 +3,9 @@
 #include "common/async/retry.h"
 
 namespace dfs {
-namespace {
 
-Task<void> visitFragmentPages(Env& env, schema::StoreAdmin::Client store, uint64_t answerMs,
-                              FragmentVisitor visit) {
+Task<void> listFragments(Env& env, schema::StoreAdmin::Client store, uint64_t answerMs,
+                         FragmentVisitor visit) {
   using Page = capnp::Response<schema::StoreAdmin::FragmentsResults>;
   for (uint64_t above = 0;;) {
     auto request = store.fragmentsRequest();
@@ -19,16 +18,6 @@ Task<void> visitFragmentPages(Env& env, schema::StoreAdmin::Client store, uint64
     if (page.getAtEnd()) co_return;
     KJ_REQUIRE(page.getFragments().size() != 0, "a store's list of fragments breaks off");
   }
-}
-
-}  // namespace
-
-Task<void> listFragments(Env& env, schema::StoreAdmin::Client store, uint64_t answerMs,
-                         FragmentVisitor visit) {
-  kj::Promise<void> pages = visitFragmentPages(env, kj::mv(store), answerMs, kj::mv(visit));
-  co_await pages.catch_([](kj::Exception&& e) {
-    if (errnoOf(e) != Errno::NOT_SUP) kj::throwFatalException(kj::mv(e));
-  });
 }
 
 }  // namespace dfs

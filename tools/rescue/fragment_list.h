@@ -1,7 +1,7 @@
 #pragma once
 // Lists the fragments of a running store.
 //
-// Thread: the loop's. Errors: thrown. An older daemon has no fragments.
+// Thread: the loop's. Errors: thrown.
 
 #include "common/async/task.h"
 #include "common/base/env.h"

@@ -123,7 +123,6 @@ Task<std::vector<SettingsRestorer::Note>> SettingsRestorer::run(Mode mode) {
   bool unknown = false;
   for (auto& directory : directories_) {
     auto err = co_await restore(directory, mode);
-    if (err == Errno::NOT_SUP) break;  // the cluster has neither
     unknown = unknown || err != Errno::OK;
     if (err == Errno::IO) break;
   }

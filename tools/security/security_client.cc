@@ -83,9 +83,6 @@ SecurityAnswer SecurityClient::ask(const Call& call) {
     auto nowMs = env_.clock.bootMs();
     bool late = nowMs - beganMs >= kRepeatMs;
     KJ_IF_MAYBE(e, failure) {
-      if (e->getType() == kj::Exception::Type::UNIMPLEMENTED) {
-        failCommand(kExitFailed, "the name server is too old for that; upgrade and restart it");
-      }
       auto why = e->getDescription().cStr();
       if (!mayRetry(*e) || isRevocation(why)) kj::throwFatalException(kj::mv(*e));
       if (reached_ && !isDenial(why)) acceptedMs = nowMs;

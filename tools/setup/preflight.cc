@@ -252,11 +252,6 @@ void Preflight::checkNameFree(const std::string& kind,
 }
 
 void Preflight::checkNewMember(bool leftOut) {
-  if (cluster_->older) {
-    failCommand(kExitFailed,
-                "the cluster's name server is too old to form a group. Upgrade and restart it "
-                "first, or pass --no-nameserver");
-  }
   checkNameFree("name server", [this]() { return cluster_.memberLike(nameServer_); });
   if (leftOut) return;
   checkNewData(nameServer_);

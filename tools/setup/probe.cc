@@ -92,15 +92,6 @@ template <typename T> kj::Promise<capnp::Response<T>> answerTo(capnp::RemoteProm
   return kj::mv(sent);
 }
 
-template <typename T> bool isUnimplemented(Tried<T>& tried) {
-  // Throws any other failure.
-  KJ_IF_MAYBE(e, tried.failure) {
-    if (e->getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(*e));
-    return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 Probe::Probe()
@@ -139,19 +130,16 @@ template <typename Func> bool Probe::succeeds(Func func) {
 
 ClusterReport Probe::stateAt(capnp::Capability::Client door) {
   ClusterReport state;
-  auto watched = await(attempt(answerTo(groupOf(door).watchRequest().send())));
-  state.older = state.serving = isUnimplemented(watched);
-  KJ_IF_MAYBE(answer, watched.value) {
-    auto group = answer->getState();
-    state.cluster = fromWire(group.getCluster());
-    state.leap = group.getLeap();
-    state.self = group.getSelf();
-    state.serving = group.getServing();
-    if (real_.env.network.trust()->isRestricted()) {
-      state.security = SecurityMode::CLOSED;
-      readMembers(group, state);
-      return state;
-    }
+  auto watched = await(answerTo(groupOf(door).watchRequest().send()));
+  auto group = watched.getState();
+  state.cluster = fromWire(group.getCluster());
+  state.leap = group.getLeap();
+  state.self = group.getSelf();
+  state.serving = group.getServing();
+  if (real_.env.network.trust()->isRestricted()) {
+    state.security = SecurityMode::CLOSED;
+    readMembers(group, state);
+    return state;
   }
   if (state.serving) {
     auto answer = await(answerTo(adminOf(door).statusRequest().send()));

@@ -41,7 +41,6 @@ struct ClusterReport {
   uint32_t leap = 0;
   uint64_t self = 1;
   SecurityMode security = SecurityMode::OPEN;
-  bool older = false;    // a version without groups
   bool serving = false;  // it is the leader; only then the rest is known
   std::vector<ListedDaemon> nameServers;
   std::vector<ListedDaemon> stores;

@@ -75,7 +75,7 @@ void SecuritySetup::applyName() {
   auto keys = KeyDirectory().find(cluster_->cluster);
   if (!keys || request_.isClient || request_.name.empty() || request_.name == nameOfKey(*keys))
     return;
-  // An older name server goes on listing the first name.
+  // The setup does not depend on the name, so it goes on if this call fails.
   (void)kj::runCatchingExceptions([this]() {
     auto answer = connect().rename(request_.name);
     if (answer.err == Errno::EXIST)

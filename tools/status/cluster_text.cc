@@ -117,8 +117,7 @@ void printBackup(std::ostream& out, const status::Backup& backup) {
 void printHistory(std::ostream& out, const status::History& history) {
   out << "history  ";
   if (!history.begun) {
-    out << "not kept; `dfs keep MOUNTPOINT --days 7` enables it (older versions of DFS then "
-           "refuse this cluster)\n";
+    out << "not kept; `dfs keep MOUNTPOINT --days 7` enables it\n";
     return;
   }
   out << "kept for " << counted(history.days, "day", "days");
@@ -129,10 +128,6 @@ void printHistory(std::ostream& out, const status::History& history) {
 
 void printQuotasAndSnapshots(std::ostream& out, const status::Quotas& quotas,
                              const status::Snapshots& snapshots) {
-  if (quotas.usage == status::UsageState::OFF) {
-    out << "quotas   off, as are snapshots; `dfs upgrade finalize` enables both\n";
-    return;
-  }
   out << "quotas   " << quotas.count;
   if (quotas.full != 0) out << " (" << quotas.full << " full)";
   if (quotas.usage == status::UsageState::COUNTING) out << ", usage is still being counted";

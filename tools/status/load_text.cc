@@ -15,8 +15,6 @@
 namespace dfs {
 namespace {
 
-constexpr size_t kOlderClientsNamed = 5;
-
 double weightOfRow(const LoadRow& row) {
   return std::max(row.operations, row.calls) +
          (row.bytesRead + row.bytesWritten) / kBytesPerOperation;
@@ -49,33 +47,13 @@ nlohmann::ordered_json limitRatesJson(const LoadCounts& perSec) {
           {"bytesWrittenPerSec", orNull(perSec.bytesWritten)}};
 }
 
-std::string olderClientsText(const LoadView& view) {
-  std::vector<std::string> lines;
-  lines.reserve(view.uncounted.size() + view.unlimited.size());
-  for (auto& client : view.uncounted) {
-    lines.push_back(shown(client.machine + ":" + client.what) +
-                    " is too old to count by user; it makes " + rateText(client.calls) +
-                    " calls/s and obeys no limit. Upgrade it, then run `dfs remount` there\n");
-  }
-  for (auto& client : view.unlimited) {
-    if (client.counts) lines.push_back(ignoresLimitsText(client.machine, client.what));
-  }
-  std::string text;
-  for (size_t i = 0; i < std::min(lines.size(), kOlderClientsNamed); ++i) text += lines[i];
-  if (lines.size() > kOlderClientsNamed)
-    text += "--json lists all " + std::to_string(lines.size()) + " older clients\n";
-  return text;
-}
-
 }  // namespace
 
 LoadView viewOfLoad(const status::ClusterLoad& load, LoadGrouping grouping,
                     std::optional<uint32_t> onlyUid) {
-  LoadView view{grouping, {}, {}, onlyUid ? 0 : load.omitted};
+  LoadView view{grouping, {}, onlyUid ? 0 : load.omitted};
   std::map<std::tuple<std::string, std::optional<uint32_t>, std::string>, LoadRow> rows;
   for (auto& client : load.clients) {
-    if (!onlyUid && !client.counts) view.uncounted.push_back(client);
-    if (!onlyUid && !client.obeysLimits) view.unlimited.push_back(client);
     if (!onlyUid && grouping == LoadGrouping::MACHINE)
       rows[{client.machine, std::nullopt, ""}].calls += client.calls;
     for (auto& one : client.programs) {
@@ -115,17 +93,12 @@ std::string loadText(const LoadView& view, const UserNamer& nameOfUser, size_t r
   auto text = view.rows.empty() ? "no program is using the cluster\n" : tableText(std::move(table));
   if (view.omitted > 0)
     text += counted(view.omitted, "less busy client is", "less busy clients are") + " left out\n";
-  return text + olderClientsText(view);
-}
-
-std::string ignoresLimitsText(const std::string& machine, const std::string& what) {
-  return shown(machine + ":" + what) +
-         " is too old to obey limits. Upgrade it, then run `dfs remount` there\n";
+  return text;
 }
 
 std::string loadJson(const LoadView& view, const UserNamer& nameOfUser) {
   using Json = nlohmann::ordered_json;
-  auto rows = Json::array(), uncounted = Json::array(), older = Json::array();
+  auto rows = Json::array();
   for (auto& row : view.rows) {
     Json one;
     if (view.grouping != LoadGrouping::USER) one["machine"] = row.machine;
@@ -142,16 +115,11 @@ std::string loadJson(const LoadView& view, const UserNamer& nameOfUser) {
     if (view.grouping != LoadGrouping::USER) one["machineLimit"] = limitRatesJson(row.machineLimit);
     rows.push_back(std::move(one));
   }
-  for (auto& client : view.uncounted) {
-    uncounted.push_back(
-        {{"machine", client.machine}, {"mount", client.what}, {"callsPerSec", client.calls}});
-  }
-  for (auto& client : view.unlimited)
-    older.push_back({{"machine", client.machine}, {"mount", client.what}});
+  // The two empty lists are part of the documented schema.
   return dumped(Json{{"schema", 1},
                      {"rows", rows},
-                     {"uncounted", uncounted},
-                     {"olderClients", older},
+                     {"uncounted", Json::array()},
+                     {"olderClients", Json::array()},
                      {"omittedClients", view.omitted}}) +
          "\n";
 }
@@ -159,7 +127,7 @@ std::string loadJson(const LoadView& view, const UserNamer& nameOfUser) {
 nlohmann::ordered_json limitsJson(const LimitListing& listing, const UserNamer& nameOfUser) {
   using Json = nlohmann::ordered_json;
   auto orNull = [](uint64_t rate) { return rate == 0 ? Json() : Json(rate); };
-  auto limits = Json::array(), older = Json::array();
+  auto limits = Json::array();
   for (auto& [limit, hasClients] : listing.entries) {
     bool isUser = limit.machine.empty();
     limits.push_back({{"uid", isUser ? Json(limit.uid) : Json()},
@@ -170,9 +138,8 @@ nlohmann::ordered_json limitsJson(const LimitListing& listing, const UserNamer& 
                       {"bytesWrittenPerSec", orNull(limit.perSec.bytesWritten)},
                       {"expires", limit.untilSec == 0 ? Json() : Json(isoTime(limit.untilSec))}});
   }
-  for (auto& client : listing.olderClients)
-    older.push_back({{"machine", client.machine}, {"mount", client.what}});
-  return {{"schema", 1}, {"limits", limits}, {"olderClients", older}};
+  // The empty list is part of the documented schema.
+  return {{"schema", 1}, {"limits", limits}, {"olderClients", Json::array()}};
 }
 
 }  // namespace dfs

@@ -26,10 +26,8 @@ struct LoadRow {
 
 struct LoadView {
   LoadGrouping grouping;
-  std::vector<LoadRow> rows;                   // the busiest first
-  std::vector<status::ClientRates> uncounted;  // older clients
-  uint64_t omitted = 0;                        // clients that are less busy than all others
-  std::vector<status::ClientRates> unlimited = {};  // older clients, which obey no limit
+  std::vector<LoadRow> rows;  // the busiest first
+  uint64_t omitted = 0;       // clients that are less busy than all others
 };
 
 LoadView viewOfLoad(const status::ClusterLoad& load, LoadGrouping grouping,
@@ -39,7 +37,6 @@ LoadView viewOfLoad(const status::ClusterLoad& load, LoadGrouping grouping,
 using UserNamer = std::function<std::string(uint32_t uid)>;
 std::string loadText(const LoadView& view, const UserNamer& nameOfUser, size_t rowsMax);
 std::string loadJson(const LoadView& view, const UserNamer& nameOfUser);  // one line
-std::string ignoresLimitsText(const std::string& machine, const std::string& what);  // likewise
 nlohmann::ordered_json limitsJson(const LimitListing& listing, const UserNamer& nameOfUser);
 
 }  // namespace dfs

@@ -1,14 +1,15 @@
 #include "tools/status/load_text.h"
 
 #include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
 
 namespace dfs {
 namespace {
 
 status::ClusterLoad busyLab() {
-  return {.clients = {{"node1", "/home", 40, true, {{1, "find", 900, 0, 0}, {2, "vim", 1, 0, 0}}},
-                      {"node2", "/home", 5, true, {{1, "dd\x1b[2J", 0, 0, 128 << 20}}},
-                      {"old", "/mnt", 7000, false, {}}}};
+  return {.clients = {{"node1", "/home", 40, {{1, "find", 900, 0, 0}, {2, "vim", 1, 0, 0}}},
+                      {"node2", "/home", 5, {{1, "dd\x1b[2J", 0, 0, 128 << 20}}},
+                      {"node3", "/mnt", 7000, {}}}};
 }
 
 std::string labUser(uint32_t uid) {
@@ -25,25 +26,29 @@ TEST(LoadText, SumsByUserAndByMachineWithTheBusiestFirst) {
   EXPECT_EQ(users[0].bytesWritten, 128 << 20);
   auto machines = viewOfLoad(busyLab(), LoadGrouping::MACHINE, {}).rows;
   ASSERT_EQ(machines.size(), 3U);
-  EXPECT_EQ(machines[0].machine, "old");
+  EXPECT_EQ(machines[0].machine, "node3");
   EXPECT_EQ(machines[2].operations, 901);
 }
 
-TEST(LoadText, NamesOlderClientsAndEscapesProgramNames) {
+TEST(LoadText, EscapesProgramNames) {
   auto text = loadText(viewOfLoad(busyLab(), LoadGrouping::PROGRAM, {}), labUser, 10);
-  EXPECT_NE(text.find("old:/mnt is too old to count by user; it makes 7000"), std::string::npos);
+  EXPECT_NE(text.find("node2"), std::string::npos);
   EXPECT_EQ(text.find('\x1b'), std::string::npos);
 }
 
-TEST(LoadText, ShowsLimitsAndWhoIgnoresThem) {
+TEST(LoadText, ShowsLimits) {
   auto load = busyLab();
   load.limits = {{1, "", 500, 0, 0}, {{}, "node2", 0, 0, 1 << 20}};
-  load.clients[0].obeysLimits = false;
   auto view = viewOfLoad(load, LoadGrouping::PROGRAM, {});
   auto text = loadText(view, labUser, 10);
   EXPECT_NE(text.find("500 ops/s; machine: write 1.0 MiB/s"), std::string::npos);
-  EXPECT_NE(text.find("node1:/home is too old to obey limits"), std::string::npos);
   EXPECT_EQ(view.rows.back().userLimit, LoadCounts());
+}
+
+TEST(LoadText, TheJsonHasAllDocumentedKeys) {
+  auto top = loadJson(viewOfLoad(busyLab(), LoadGrouping::PROGRAM, {}), labUser);
+  EXPECT_TRUE(top.contains(R"("uncounted":[],"olderClients":[],"omittedClients":0)")) << top;
+  EXPECT_EQ(limitsJson({}, labUser).dump(), R"({"schema":1,"limits":[],"olderClients":[]})");
 }
 
 TEST(LoadText, ShowsAUserNothingOfOthers) {
@@ -52,7 +57,6 @@ TEST(LoadText, ShowsAUserNothingOfOthers) {
     ASSERT_EQ(view.rows.size(), 1U);
     EXPECT_EQ(view.rows[0].operations, 1);
     EXPECT_EQ(view.rows[0].calls, 0);
-    EXPECT_TRUE(view.uncounted.empty());
   }
 }
 

@@ -19,7 +19,7 @@ struct ListedLock {
   std::optional<uint64_t> end;  // none: to the end of the file, however far
   bool waiting;
   std::string since;
-  std::optional<uint32_t> uid;  // none: its mount or the name server is too old to tell
+  std::optional<uint32_t> uid;  // It is absent if the mount has not named a user.
   uint64_t session, owner;
 };
 

@@ -105,10 +105,6 @@ void failErrno(const std::string& path, Errno err) {
 }
 
 void failPast(const std::string& path, const std::string& at, Errno err) {
-  if (err == Errno::NOT_SUP) {
-    failCommand(kExitFailed,
-                path + ": this version of the name server keeps no history; upgrade it");
-  }
   if (err == Errno::INVAL && namesSnapshot(at)) {
     failCommand(kExitUsage, path + " has no snapshot named " + at +
                                 " (see `dfs snapshot ls`), and that is not a valid time like " +

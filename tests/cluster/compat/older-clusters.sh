@@ -1,7 +1,8 @@
 #!/bin/bash
 # Clusters of released versions (tests/compat) open whole, one that was stopped and one that was killed: every name, byte, time and
-# attribute reads as it was written, also after the new version has worked on it and was started again; fsck finds nothing. Those
-# without a past begin one when they are told to.
+# attribute reads as it was written, also after the new version has worked on it and was started again; fsck finds nothing. The first start
+# raises the metadata to format 17 and converts the stores, and only `dfs upgrade finalize` goes further. Clusters without history begin
+# one when they are told to. An old backup is loaded in the same way.
 . "$(dirname "$0")/../lib.sh"
 old=$here/../compat
 extra_cleanup() { timeout 60 "$DFS" umount "$ROOT/m" 2> /dev/null; }
@@ -12,12 +13,17 @@ same() { # MANIFEST WHEN
   diff "$1" "$ROOT/now" > "$ROOT/diff" || { head -n 20 "$ROOT/diff"; fail "$(basename "$1"): other contents $2"; }
 }
 
+upgrade_status() { "$DFS" upgrade status "$ROOT/m" --json | jq "$1"; }
+expect_format() { [ "$(upgrade_status .format)" = "$1" ] || fail "the format is $(upgrade_status .format) $2, not $1"; } # NUMBER WHEN
+stores_are_converted() { "$DFS" status "$ROOT/m" --json | jq -e 'all(.stores[]; .format == 5 and (.blocksToConvert // 0) == 0)' > /dev/null; }
+
 for cluster in "$old"/*.tar.zst; do
   manifest=${cluster%.tar.zst}.manifest data=$ROOT/$(basename "$cluster" .tar.zst)
   say "$(basename "$data")"
   mkdir "$data"
   tar --zstd -xf "$cluster" -C "$data"
   "$DFS_MOUNT" "$ROOT/m" --data "$data"
+  expect_format 17 "at the first start"
   same "$manifest" "at the first start"
   [ ! -e "${cluster%.tar.zst}.snapshot-first" ] || python3 "$old/tree.py" manifest "$ROOT/m/t/.snap/first" |
     cmp - "${cluster%.tar.zst}.snapshot-first" || fail "$(basename "$data"): its snapshot differs"
@@ -32,8 +38,13 @@ for cluster in "$old"/*.tar.zst; do
   mkdir "$ROOT/m/new"
   head -c 5000000 /dev/urandom > "$ROOT/m/new/file"
   sum=$(sha256sum < "$ROOT/m/new/file")
+  until_true 30 stores_are_converted || fail "$(basename "$data"): its stores do not convert"
   "$DFS" umount "$ROOT/m"
   "$DFS_MOUNT" "$ROOT/m" --data "$data"
+  ends_with 0 'nothing was changed' "$DFS" upgrade finalize "$ROOT/m"
+  expect_format 17 "at the second start"
+  "$DFS" upgrade finalize "$ROOT/m" --yes > /dev/null
+  expect_format 18 "after it was finalized"
   [ "$(sha256sum < "$ROOT/m/new/file")" = "$sum" ] || fail "$(basename "$data"): what the new version wrote is not there"
   rm -r "$ROOT/m/new"
   same "$manifest" "at the second start"
@@ -55,5 +66,13 @@ for backup in "$old"/*.dump; do
   "$DFS_MOUNT" "$ROOT/m" --data "$disks.rescued" # a local disk does not take all its attributes
   "$DFS" rescue --data "$disks"/store* --backup "$backup" --to "$ROOT/m"
   same "${backup%.dump}.manifest" "after a rescue"
+  "$DFS" umount "$ROOT/m"
+
+  say "$(basename "$backup"): loaded in place of the metadata"
+  rm -r "$disks/name1"
+  "$DFS" load "$backup" --data "$disks/name1" --yes > /dev/null
+  "$DFS_MOUNT" "$ROOT/m" --data "$disks"
+  expect_format 17 "after a load"
+  same "${backup%.dump}.manifest" "after a load"
   "$DFS" umount "$ROOT/m"
 done

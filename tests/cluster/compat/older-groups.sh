@@ -1,6 +1,6 @@
 #!/bin/bash
-# Groups of three name servers with older formats (tests/compat/groups) open with their files and keys, and keep their format until the
-# upgrade is finalized. After that, another member leads with the same files.
+# Groups of three name servers with older formats (tests/compat/groups) open with their files and keys, at format 17, and their stores
+# convert. After the upgrade is finalized, another member leads with the same files.
 [ -n "${OWN_NETWORK:-}" ] || OWN_NETWORK=yes exec unshare --net "$0" # the members' ports are in their data
 . "$(dirname "$0")/../lib.sh"
 . "$here/lib/group.sh"
@@ -10,6 +10,7 @@ DFS_KEYS=$ROOT/c/keys
 upgrade_status() { ask upgrade status --json | jq -r "$1"; }
 unchanged() { manifest "$1" | diff "$ROOT/c/manifest" -; }
 is_clean() { ask fsck > "$ROOT/fsck" && grep -q ' 0 errors, 0 warnings' "$ROOT/fsck"; }
+stores_are_converted() { ask status --json | jq -e 'all(.stores[]; .format == 5 and (.blocksToConvert // 0) == 0)' > /dev/null; }
 with_keys() { DFS_KEYS=$ROOT/c/$1 "$DFS" "${@:2}"; } # DIRECTORY ARGUMENT...
 
 for archive in "$here"/../compat/groups/format-*.tar.zst; do
@@ -22,10 +23,11 @@ for archive in "$here"/../compat/groups/format-*.tar.zst; do
   await_complete 3
   unchanged "$M1/t"
   make_files "$M1/new" 3
-  equal "$(upgrade_status .format)" "$format"
+  equal "$(upgrade_status .format)" 17
+  until_true 30 stores_are_converted || fail "the stores do not convert"
 
   ask upgrade finalize --yes
-  equal "$(upgrade_status '.format == ([.daemons[].format] | max)')" true
+  equal "$(upgrade_status .format)" 18
   ask group lead "$(a_follower)"
   unchanged "$M1/t"
   check_files "$M1/new" 3

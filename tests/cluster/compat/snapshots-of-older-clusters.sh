@@ -12,8 +12,11 @@ as_released() {
 mkdir "$ROOT/data" "$M"
 tar --zstd -xf "$old.tar.zst" -C "$ROOT/data"
 "$DFS_MOUNT" "$M" --data "$ROOT/data" --log-file "$ROOT/m.log"
-ends_with 0 '^metadata format 7' "$DFS" upgrade status "$M"
+ends_with 0 '^metadata format 17' "$DFS" upgrade status "$M"
 as_released
+snapshot hold "$M/t" first
+snapshot release "$M/t" first
+ends_with 0 '^metadata format 17' "$DFS" upgrade status "$M"
 
 "$DFS" upgrade finalize "$M" --yes
 "$DFS" umount "$M"
@@ -25,12 +28,4 @@ snapshot restore "$M/t" first
 snapshot rm "$M/t" first
 manifest "$M/t" | diff "$old.snapshot-first" -
 until_true 30 is_clean || fail "$(cat "$ROOT/fsck")"
-"$DFS" umount "$M"
-
-say "the first hold finalizes part of the upgrade, and says so"
-mkdir "$ROOT/again"
-tar --zstd -xf "$old.tar.zst" -C "$ROOT/again"
-"$DFS_MOUNT" "$M" --data "$ROOT/again" --log-file "$ROOT/m.log"
-ends_with 0 'finalized the upgrade in part.* from 7 to 16,.*does the rest' "$DFS" snapshot hold "$M/t" first
-ends_with 0 '^metadata format 16' "$DFS" upgrade status "$M"
 "$DFS" umount "$M"

@@ -4,8 +4,7 @@
 . "$here/lib/quota.sh"
 counted() { [ "$("$DFS" status "$M" --json | jq -r .quotas.usage)" = complete ]; }
 is_clean() { "$DFS" fsck "$M" > "$ROOT/fsck" && grep -q ' 0 errors, 0 warnings' "$ROOT/fsck"; }
-
-stores_have_format() { [ "$("$DFS" status "$M" --json | jq -c '[.stores[].format] | unique')" = "[$1]" ]; }
+walked_usage() { "$DFS" du "$1" --by-user --json | jq -r '.entries | "\(map(.bytes) | add) \(map(.inodes) | add)"'; }
 
 upgrade() { # ARCHIVE
   local cluster=$1 ROOT=$ROOT/${1##*/} walked
@@ -13,12 +12,8 @@ upgrade() { # ARCHIVE
   mkdir -p "$data" "$M"
   tar --zstd -xf "$cluster" -C "$data"
   "$DFS_MOUNT" "$M" --data "$data"
-  walked=$(usage "$M/t" 2> "$ROOT/why")
-  grep -q 'walking the tree' "$ROOT/why" || fail "it has totals before the upgrade is finalized"
+  walked=$(walked_usage "$M/t")
   equal "${walked#* }" "$(find "$M/t" -mindepth 1 -printf '%i\n' | sort -u | wc -l)"
-  until_true 10 stores_have_format 4 || fail "stores convert before the upgrade is finalized"
-  "$DFS" upgrade finalize "$M" --yes > /dev/null
-  until_true 30 stores_have_format 5 || fail "the stores do not convert"
   until_true 30 counted || fail "the count does not end"
   equal "$(usage "$M/t" 2>&1)" "$walked"
   snapshot create "$M/t" upgraded

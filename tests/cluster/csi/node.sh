@@ -36,7 +36,7 @@ first=$copy
 ends_with 1 'dfs-csi-holder does not run' stage "$volume" --subdir=/a
 oom_group=/sys/fs/cgroup$(sed -n 's/^0:://p' /proc/self/cgroup)/memory.oom.group
 install -D /dev/stdin "$oom_group" <<< 1
-LD_LIBRARY_PATH=$first "$scripts/dfs-csi-holder" "$NODE_HOLDER" &> "$ROOT/c/log/holder.log" & # as older services have it
+LD_LIBRARY_PATH=$first "$scripts/dfs-csi-holder" "$NODE_HOLDER" &> "$ROOT/c/log/holder.log" & # A mount passes this on at a remount.
 holder=$!
 until_true 60 test -e "/proc/$holder/fd/3" -a -p "$NODE_HOLDER/requests"
 ends_with 1 'no such directory in the cluster' stage "$ROOT/other" --subdir=/missing
@@ -47,11 +47,11 @@ note=/run/dfs/mounts/$(stat -c %d "$volume")
 exec 7>> "$volume/log"
 echo one >&7
 
-say "a mount that is too old is named"
+say "an upgrade is repeated if the mount has no socket"
 mv "$note.remount" "$note.hidden"
 next_plugin 7>&-
 unused=$copy
-logged 'the volume is too old'
+logged 'not upgraded, will try again'
 
 say "a refused upgrade is repeated, and leaves other mounts alone"
 python3 -c 'import socket, sys; socket.socket(socket.AF_UNIX).bind(sys.argv[1])' "$note.remount"

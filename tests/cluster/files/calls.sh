@@ -9,7 +9,7 @@
 [ -z "${DFS_WATCHED:-}" ] || skip "another mount's reads invalidate the caches"
 up --stores 2 --mounts 2 --replicas 2
 
-counter() { getfattr --absolute-names --only-values -n user.dfs.stats "$1" | jq "$2 // 0"; } # MOUNT FIELD
+counter() { getfattr --absolute-names --only-values -n system.dfs.stats "$1" | jq "$2 // 0"; } # MOUNT FIELD
 declare -A within_limit=()
 measure() { # NAME MOUNT FIELD LIMIT COMMAND...
   local before spent

@@ -11,7 +11,7 @@ mount_at() { # DIRECTORY [OPTION...]
   "$DFS_MOUNT" "$@" --config /dev/null --nameserver "$(name_servers address | paste -sd ,)" --log-file "$ROOT/c/log/${1##*/}.log"
 }
 new_mount() { "$DFS" umount "$M" && mount_at "$M"; }
-bytes_fetched() { getfattr --absolute-names --only-values -n user.dfs.stats "$M" | jq -e .client.stores.bytesRead; }
+bytes_fetched() { getfattr --absolute-names --only-values -n system.dfs.stats "$M" | jq -e .client.stores.bytesRead; }
 run() { say "$1"; "${@:2}" > "$ROOT/out"; }                                # WORDS COMMAND...
 printed() { diff - <(sort "$ROOT/out") || fail "$1 gave a wrong result"; } # WORDS; stdin: the right lines, sorted
 were_read() { helper were_read "$ROOT/model" "$@"; }                       # MOUNT TREE directories|files

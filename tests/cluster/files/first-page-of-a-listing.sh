@@ -11,7 +11,7 @@ python3 - "$ROOT/new" << 'END'
 import json, os, sys
 os.chdir(sys.argv[1])
 def calls():
-    return json.loads(os.getxattr('.', 'user.dfs.stats'))['client']['name']['calls']
+    return json.loads(os.getxattr('.', 'system.dfs.stats'))['client']['name']['calls']
 def cost(work):
     before = calls()
     work()

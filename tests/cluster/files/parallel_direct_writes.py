@@ -14,7 +14,7 @@ mount, other, store = sys.argv[1], sys.argv[2], int(sys.argv[3])
 
 
 def pending_writes():
-    return sum(one['request'] == 'write' for one in json.loads(os.getxattr(mount, 'user.dfs.stats'))['waiting'])
+    return sum(one['request'] == 'write' for one in json.loads(os.getxattr(mount, 'system.dfs.stats'))['waiting'])
 
 
 def overwrite(fd, letter):

@@ -11,7 +11,7 @@ MIB = 1 << 20
 
 
 def at_most(limit, server, counter, work):
-    count = lambda: json.loads(os.getxattr(reader, 'user.dfs.stats'))['client'][server][counter]
+    count = lambda: json.loads(os.getxattr(reader, 'system.dfs.stats'))['client'][server][counter]
     before = count()
     assert work(), 'wrong contents'
     spent = count() - before

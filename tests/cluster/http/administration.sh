@@ -105,10 +105,7 @@ for path in /home/ '/home/?settings' /.dfs/load /.dfs/tokens; do
 done > actions
 same "$(sort -u actions | wc -l)" 7
 while read -r action; do
-  # Without the field, it is a form of an older gateway's page.
-  for path in "$action" "${action%?page-token=*}"; do
-    TOKEN='' expect 409 "$path" -b "$later" "${browser[@]}" && body_has 'your login has changed'
-  done
+  TOKEN='' expect 409 "$action" -b "$later" "${browser[@]}" && body_has 'your login has changed'
   TOKEN='' answers 409 "$action" -b "$later" -d '' -H "Origin: $URL" || fail "$action passes without Sec-Fetch headers"
 done < <(sort -u actions)
 TOKEN='' expect 303 "$(grep -m 1 logout actions)" "${browser[@]}"

@@ -47,7 +47,7 @@ TOKEN=$(derive history=no) expect 404 /.dfs/tokens -d path=.snap/monday
 say "the model, and bounds"
 python3 "$here/http/token_model.py" "$DFS" "$M1" "$URL" "$other"
 
-say "a revocation that removes only the parent's record, as older programs do"
+say "a revocation that is cut short after it has removed the parent's record"
 parent=$(derive label=parent)
 child=$(TOKEN=$parent derive label=child)
 ended=$(log_in "$child")

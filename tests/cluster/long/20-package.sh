@@ -169,7 +169,7 @@ make_quickstart() { # CHROOT
   copy_chroot "$CHROOTS/$suite-builder" "$1"
   clone_into "$1" "$source"
   # Without the optimiser it is built sooner.
-  logged inside "$1" "cd /src/dfs; git checkout -q 189463b; CCC_OVERRIDE_OPTIONS='# O0' packaging/quickstart.sh /mnt/dfs; dfs umount /mnt/dfs"
+  logged inside "$1" "cd /src/dfs; git checkout -q 9cc607d; CCC_OVERRIDE_OPTIONS='# O0' packaging/quickstart.sh /mnt/dfs; dfs umount /mnt/dfs"
   touch "$1/.installed"
 }
 
@@ -199,7 +199,7 @@ after_quickstart() {
     grep -q /usr/share/dfs/remove-quickstart "$ROOT/out" || fail "no word of /usr/local: $(cat "$ROOT/out")"
     must $n "/usr/share/dfs/remove-quickstart; /usr/share/dfs/remove-quickstart"
     ! on $n "find /usr/local -name '*dfs*'; find /etc/systemd -name 'dfs*' -xtype l" | grep . || fail "these are left"
-    says $n "dfs status /mnt/dfs" "older than.*the name server (0.1.0)"
+    says $n "dfs status /mnt/dfs" "older than.*the name server (0.12.0"
   done
   must 1 "
     test ! -e /etc/systemd/system/dfs-nameserver.service
@@ -212,7 +212,7 @@ after_quickstart() {
     files_are_there $n
     none_is_older $n
   done
-  must 1 "pgrep -u root -f '^/usr/bin/dfs-nameserver --user dfs'; pgrep -f '^/usr/bin/dfs-storaged --name edited'"
+  must 1 "pgrep -u dfs -f '^/usr/bin/dfs-nameserver --user dfs'; pgrep -f '^/usr/bin/dfs-storaged .*--name edited'"
   switch_off
 }
 

@@ -1,12 +1,26 @@
 # shellcheck shell=bash
-# The steps of an upgrade under load, from the build in $old. Source it after lib.sh.
+# The steps of an upgrade under load, from the previous release. $DFS_OLD_BUILD may name its build. Source it after lib.sh.
 . "${here:?}/lib/group.sh"
 . "$here/lib/cold.sh"
 . "$here/lib/mirror.sh"
 . "$here/long/workloads.sh"
-. "$here/long/old_release.sh"
 
-as_old() { DFS=${old:?}/tools/dfs DFS_MOUNT=$old/fuse-client/dfs-mount "$@"; }
+build_old_release() { # Prints the directory of its build, which is made once, in build/COMMIT.
+  local commit=9cc607d
+  local tree=$here/../../build/$commit
+  if [ ! -e "$tree/built" ]; then
+    say "building $commit" >&2
+    mkdir -p "$tree"
+    { git -C "$here/../.." archive $commit | tar -x -C "$tree"; } || fail "this checkout has no commit $commit"
+    (cd "$tree" && cmake --preset release && ninja -C build/release dfs dfs-mount dfs-storaged dfs-nameserver) &> "$ROOT/build.log" ||
+      fail "$(tail -n 30 "$ROOT/build.log")"
+    touch "$tree/built"
+  fi
+  realpath "$tree/build/release"
+}
+old=${DFS_OLD_BUILD:-$(build_old_release)}
+
+as_old() { DFS=$old/tools/dfs DFS_MOUNT=$old/fuse-client/dfs-mount "$@"; }
 upgrade_status() { ask upgrade status --json | jq -r "$1"; }
 
 start_old_group() { # with the files kept/*, and a cluster of the same release that mirrors them

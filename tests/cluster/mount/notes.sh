@@ -17,7 +17,7 @@ kill -9 "$pid"
 until_true 20 test ! -e "/proc/$pid/exe"
 "$DFS" umount "$m"
 start_mount /new
-# As it is; as release 0.11.0 wrote it; and with a process id that is in use again.
+# The note is tried as it is, without its instance, and with a process id that is in use again.
 for edit in . 'del(.instance, .born)' "del(.instance, .born) | .pid = $$"; do
   jq "$edit" "$ROOT/old.json" > "$note.new"
   mv "$note.new" "$note"

@@ -23,6 +23,8 @@ from machines import MKFS, PATIENCE_SECONDS, Cluster, Failure, bounded, retry, w
 from model import DirectoryModel, calls_in, data_of
 from shapes import SHAPES
 
+FIRST_START_CUTS_MAX = 3
+
 
 @contextlib.contextmanager
 def opened(path):
@@ -66,11 +68,24 @@ class Series:
 
     def prepare(self):
         self.shape.build()
+        self.cut_first_start(random.Random(self.cluster.seed))
+        self.shape.await_service()
         for directory, sizes in self.shape.directories().items():
             sizes = {**{f'file{i}': size for i, size in enumerate(sizes)}, **dict.fromkeys(writer.TARGETS, 1000)}
             self.synced[directory] = {name: data_of(f'{directory}/{name}', size) for name, size in sizes.items()}
         bounded('writing the first files', self.write_first_files)
         self.shape.prepare_files()
+
+    def cut_first_start(self, chance):
+        for _ in range(FIRST_START_CUTS_MAX):
+            if not (machine := self.shape.await_first_start(chance)):
+                return
+            self.interrupted = set()
+            self.await_requests(machine, chance.randint(1, self.shape.requests_max), 0.5)
+            self.cut_power([machine], chance)
+            self.counts.update(['cuts during a first start', *(f'during {name}' for name in self.interrupted)])
+            machine.boot()
+            machine.start()
 
     def write_first_files(self):
         for directory, files in self.synced.items():

@@ -27,6 +27,13 @@ class OneMachine:
         self.cluster.add_stores(machines)
         self.cluster.create(replicas=1, secure=self.random.random() < 0.5)
 
+    def await_first_start(self, random):
+        """Returns a machine that is to lose power while it opens old data, if any."""
+        return None
+
+    def await_service(self):
+        """Follows those cuts."""
+
     def directories(self):
         """Each gets a writer. By name, the first sizes of their files."""
         return {'a': [100, 3000, 50_000], 'b': [0, 20_000, 400_000], 'c': [5000, BLOCK_BYTES - 30_000]}
@@ -117,7 +124,7 @@ class ColdData(ThreeMachines):
 
 
 class Conversion(OneMachine):
-    """A cluster of an older release is upgraded, and its stores convert their index."""
+    """A cluster of an older release loses power while it is opened, which raises its format and converts the indexes of its stores."""
     cuts_max = 2
     requests_max = 80
     archives = ('3d8cc01-killed', '30f7c33-clean', '05f85fe-killed', 'f44967d-clean')  # store formats 3 and 4
@@ -143,11 +150,8 @@ class Conversion(OneMachine):
         shutil.rmtree(old)
         for machine in machines:
             run('sync', '--file-system', machine.drive.path)
+            machine.drive.tell('flush-time', 10_000)
             machine.start()
-        retry(cluster.mount.start)
-        if archive.endswith('-killed'):
-            self.check(cluster.mount.path)  # ends the session of its killed mount, which health warns of
-        cluster.await_health()
 
     @staticmethod
     def has_old_index(store):
@@ -157,15 +161,23 @@ class Conversion(OneMachine):
     def has_new_index(store):
         return (store.data / 'index/tree-a').exists()
 
-    def await_moment(self, random):
+    def await_first_start(self, random):
         waiting = [store for store in self.cluster.stores if self.has_old_index(store)]
         if not waiting:
             return None
         store = random.choice(waiting)
-        store.machine.drive.tell('flush-time', 10_000)
-        self.cluster.dfs('upgrade', 'finalize', '--yes')
-        wait_until(f'{store.name} converts', lambda: self.has_new_index(store), 0.002)
+        if random.random() < 0.7:  # Otherwise the cut comes while the daemons replay their logs.
+            wait_until(f'{store.name} converts', lambda: self.has_new_index(store), 0.002)
         return store.machine
+
+    def await_service(self):
+        cluster = self.cluster
+        retry(cluster.mount.start)
+        self.check(cluster.mount.path)  # ends the session of a killed mount, which health warns of
+        self.await_work()
+        cluster.await_health()
+        if (found := json.loads(cluster.dfs('upgrade', 'status', '--json'))['format']) != 17:
+            raise Failure(f'the metadata has format {found}')
 
     def interrupted_work(self, machine):
         return {'conversion' for daemon in machine.daemons if self.has_old_index(daemon) and self.has_new_index(daemon)}

@@ -38,7 +38,7 @@ Refusal refusalOf(Errno err) {
     case Errno::QUOTA:
       return {507, "this would exceed the directory's quota; delete files, or have it raised"};
     case Errno::NOT_SUP:
-      return {501, "the cluster is too old for this; see `dfs upgrade status`"};
+      return {501, "the cluster does not support this; see `dfs upgrade status`"};
     case Errno::CORRUPT:
       return {409, "the data of this file is lost, so nothing was replaced by it"};
     case Errno::NO_BLOCK:

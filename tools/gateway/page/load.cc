@@ -56,11 +56,6 @@ Html loadTable(const LoadView& load, const UserNamer& nameOfUser) {
                           : factsTable("Load", heads, rows);
   if (rows.size() < load.rows.size() || load.omitted > 0)
     out += html(R"(<p class="quiet">These are the busiest.</p>)");
-  for (auto& one : load.uncounted) {
-    out += html(
-        R"(<p class="banner warn">{}:{} is too old to count by user. It makes {} calls/s.</p>)",
-        one.machine, one.what, rounded(one.calls));
-  }
   return out;
 }
 
@@ -80,13 +75,7 @@ Html limitsTable(const Context& context, const LimitListing& limits, const UserN
                         : Html()});
   }
   if (rows.empty()) return html(R"(<p class="quiet">No limits are set.</p>)");
-  auto out = factsTable("Limits", {"Applies to", "Limit", "Expires", ""}, rows);
-  std::string older;
-  for (auto& one : limits.olderClients)
-    older += (older.empty() ? "" : ", ") + one.machine + ":" + one.what;
-  if (!older.empty())
-    out += html(R"(<p class="banner warn">Too old to obey limits: {}</p>)", older);
-  return out;
+  return factsTable("Limits", {"Applies to", "Limit", "Expires", ""}, rows);
 }
 
 Html limitEditor(const Context& context) {

@@ -64,7 +64,7 @@ TEST(Page, NoStringBecomesMarkup) {
   Context inSnapshot{.snapName = odd, .presentPath = "//" + odd};
   std::vector<PastEntry> past = {{{odd}, odd, 1, odd, "//" + odd}};
   Context admin{.path = "/" + odd, .writable = true, .userName = odd, .administers = true};
-  LoadView load{LoadGrouping::PROGRAM, {{odd, 1, odd}}, {}};
+  LoadView load{LoadGrouping::PROGRAM, {{odd, 1, odd}}};
   LimitListing limits{{{{.uid = 1}}, {{.machine = odd}}}, {{odd, odd}}, {}};
   ListedLock lock{};
   lock.path = lock.host = odd;

@@ -98,7 +98,6 @@ Html backupJobsTile(const std::vector<status::BackupJob>& jobs) {
 
 Html quotasTile(const status::Quotas& quotas) {
   auto& usage = quotas.usage;
-  if (usage == status::UsageState::OFF) return {};
   auto note = usage == status::UsageState::COUNTING ? "still counting"
                                                     : std::to_string(quotas.full) + " nearly full";
   return tile("Quotas", std::to_string(quotas.count), html(R"(<a href="/?quotas">{}</a>)", note));

@@ -71,7 +71,7 @@ void hideConfidential(std::string& text, const Json& parts) {
 }
 
 void hideUnmarked(std::string& text) {
-  // A leader before 0.12.0 marks nothing as confidential.
+  // This is a second defence, for paths and addresses that the leader has not marked as confidential.
   auto path = std::min(text.find(" /"), text.find(":/"));
   if (path != text.npos) text = text.substr(0, path) + " ...";
   hideAddresses(text);

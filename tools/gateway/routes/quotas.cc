@@ -16,7 +16,6 @@ Task<Response> getQuotas(Call& call) {
   auto lookup = seesAll ? call.administeredDirectory() : call.presentDirectory();
   auto directory = co_await kj::mv(lookup);
   auto found = co_await call.tree.vfs().quotas().list(directory->ino, caller);
-  if (found.err() == Errno::NOT_SUP) found = std::vector<DirectoryUsage>();
   std::vector<page::Quota> quotas;
   for (auto& one : must(kj::mv(found)))
     quotas.push_back({pathOf(joined(call.target.names, split(one.path, '/'))), treeUsageOf(one)});

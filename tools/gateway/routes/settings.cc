@@ -12,8 +12,6 @@ namespace {
 
 void checkSettingOutcome(Errno err) {
   switch (err) {
-    case Errno::NOT_SUP:
-      refuse(409, "the cluster's format is too old for this; run `dfs upgrade finalize`");
     case Errno::INVAL:
       refuse(400, "this value is too large; give a smaller one");
     case Errno::OVERFLOW:

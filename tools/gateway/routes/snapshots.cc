@@ -65,13 +65,10 @@ void checkCreated(Errno err) {
 Task<Response> getSnapshots(Call& call) {
   auto directory = co_await call.presentDirectory();
   auto found = co_await call.tree.vfs().snapshots().visibleIn(directory->ino);
-  bool mayChange = found.ok() && !call.identity.readOnly;
-  std::map<uint64_t, SnapshotInfo> all;
-  if (found.err() != Errno::NOT_SUP) {
-    auto nearby = co_await must(findSnapshots(call.tree, pathOf(call.target.names)));
-    all = kj::mv(nearby.below);
-    for (auto& one : must(kj::mv(found))) all.insert_or_assign(one.id, one);
-  }
+  bool mayChange = !call.identity.readOnly;
+  auto nearby = co_await must(findSnapshots(call.tree, pathOf(call.target.names)));
+  auto all = kj::mv(nearby.below);
+  for (auto& one : must(kj::mv(found))) all.insert_or_assign(one.id, one);
   auto shadowed = shadowedAmong(all);
   bool administers = co_await isAdministrator(call);
   auto uid = call.tree.caller().uid;

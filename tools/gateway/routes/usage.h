@@ -11,7 +11,7 @@ namespace dfs::gateway {
 
 page::TreeUsage treeUsageOf(const DirectoryUsage& usage);
 Task<std::optional<page::TreeUsage>> usageOf(Call& call, InodeId directory);
-// Disturbs no writer. Nothing: it is gone, or the cluster is too old or still counting.
+// Disturbs no writer. Nothing: it is gone, or the cluster is still counting.
 
 Task<std::optional<FsStat>> quotaOver(Call& call, InodeId directory);  // nothing: none applies
 Task<bool> crossesQuota(Call& call, InodeId directory, InodeId other);

@@ -72,6 +72,6 @@ Task<std::vector<Token>> listTokens(State& state);
 Task<void> revokeTokens(State& state, std::set<std::string> hashes, uint32_t byUid);
 // And their descendants. Each call reads all tokens.
 Task<void> removeOrphanedTokens(State& state);
-// Descendants and S3 secrets that an interrupted revocation, or one by an older program, has left behind.
+// Descendants and S3 secrets that an interrupted revocation has left behind.
 
 }  // namespace dfs::gateway

@@ -8,7 +8,6 @@
 #include "tools/admin/confirmation.h"
 #include "tools/files/diff.h"
 #include "tools/mirror/verification.h"
-#include "tools/transfer/first_use.h"
 
 #include <filesystem>
 
@@ -147,9 +146,7 @@ Task<void> MirrorWork::seal(MirrorState state) {
   record.demoted = state == MirrorState::DEMOTED;
   if (record.demoted) usual = formerSettings(snapshots).value_or(usual);
   applySettings(withOptions(usual), record);
-  auto firstUse = co_await FirstUse::begin(job_.remote(), Feature::MIRRORS, options_.yes);
   auto evicted = co_await copy_->add(record);
-  co_await firstUse.end();
   for (const auto& session : evicted) {
     job_.progress().say("warning: evicted the session of " + session +
                         ", which did not answer. What it had not saved is in no copy; when it "
@@ -284,7 +281,7 @@ Task<std::optional<Spot>> MirrorWork::prepareDirectory() {
                                    "mirror demote` to make this one follow the source");
     }
   }
-  // Sealing may finalize an upgrade, so a source that can be seen to be wrong is refused first.
+  // Sealing may evict sessions, so a source that can be seen to be wrong is refused first.
   MirrorInfo planned;
   auto options = roundOptions(planned, MirrorRequest::ADD);
   auto answer = co_await greetSource(connect(options_.source), options, MirrorGreeting());
