@@ -7,7 +7,6 @@
 #include "common/text/name_text.h"
 #include "tools/admin/confirmation.h"
 #include "tools/dfs/group.h"
-#include "tools/dfs/group_status.h"
 #include "tools/files/report.h"
 
 #include <iostream>

@@ -65,7 +65,7 @@ TEST(Page, NoStringBecomesMarkup) {
   std::vector<PastEntry> past = {{{odd}, odd, 1, odd, "//" + odd}};
   Context admin{.path = "/" + odd, .writable = true, .userName = odd, .administers = true};
   LoadView load{LoadGrouping::PROGRAM, {{odd, 1, odd}}};
-  LimitListing limits{{{{.uid = 1}}, {{.machine = odd}}}, {{odd, odd}}, {}};
+  LimitListing limits{{{{.uid = 1}}, {{.machine = odd}}}, {}};
   ListedLock lock{};
   lock.path = lock.host = odd;
   FolderSettings settings{.schedules = {{60, 1, odd}}};
