@@ -1,6 +1,5 @@
 // Spans, holes, copies and preallocation in chains of whole daemons.
 
-#include "common/net/typeless_request.h"
 #include "tests/support/storaged/test_chain.h"
 
 namespace dfs::chain_test {
@@ -72,15 +71,6 @@ TEST(Chain, B5WhatMeetsMissingDataIsLeftToPlainWrites) {
   EXPECT_EQ(w.update({blockNo(6), {{0, 1}}, 4, blockNo(5)}, "a"), Errno::OK) << "it was repaired";
 }
 
-TEST(Chain, NothingIsSharedOrPreallocatedBeforeTheUpgradeIsFinal) {
-  World w(1);
-  w.names.view.format = 0;
-  w.names.publish();
-  EXPECT_EQ(w.update({blockNo(5), {{0, 1}, {2, 1}}}, "ab"), Errno::OK);
-  EXPECT_EQ(w.update({blockNo(6), {{0, 1}}, 3, blockNo(5)}, "a"), Errno::NOT_SUP);
-  EXPECT_EQ(w.update({.block = blockNo(6), .allocate = {0, 9}}, ""), Errno::NOT_SUP);
-}
-
 TEST(Chain, AMemberWithAnotherVersionOfTheBaseGetsTheWholeBlock) {
   World w(2);
   EXPECT_EQ(w.sim.wait(w.write(1, 1, 5, "older")), Errno::OK);
@@ -99,50 +89,6 @@ TEST(Chain, UpdatesThatNameEachOtherAsBaseDoNotDeadlock) {
   auto other = w.updating(1, 4, {blockNo(5), {{0, 1}}, 1, blockNo(6)}, "a");
   w.sim.pass(1000);
   EXPECT_TRUE(one.poll(w.sim.scope) && other.poll(w.sim.scope));
-}
-
-class OlderReplica final : public schema::BlockReplica::Server {
-  // Passes on the calls that it knows.
- public:
-  explicit OlderReplica(schema::BlockReplica::Client inner) : inner_(kj::mv(inner)) {}
-  DispatchCallResult dispatchCall(
-      uint64_t interface, uint16_t method,
-      capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) override {
-    constexpr uint16_t kApplyUpdates = 8;
-    if (method == kApplyUpdates)
-      return schema::BlockReplica::Server::dispatchCall(interface, method, context);
-    auto request = typelessRequest(inner_, interface, method);
-    request.set(context.getParams());
-    return {context.tailCall(kj::mv(request)), false};
-  }
-
- private:
-  schema::BlockReplica::Client inner_;
-};
-
-struct OlderDoor final : schema::StoreDoor::Server {
-  explicit OlderDoor(schema::StoreDoor::Client door) : inner(kj::mv(door)) {}
-  kj::Promise<void> replica(ReplicaContext context) override {
-    context.getResults().setReplica(
-        kj::heap<OlderReplica>(inner.replicaRequest().send().getReplica()));
-    return kj::READY_NOW;
-  }
-  schema::StoreDoor::Client inner;
-};
-
-TEST(Chain, AnOlderSuccessorGetsTheWholeBlock) {
-  World w(2);
-  auto door = w.sim.wait(w.peers[2]->connected()).castAs<schema::StoreDoor>();
-  auto older = Bootstrap([&door](const RpcCaller&) -> capnp::Capability::Client {
-    return schema::StoreDoor::Client(kj::heap<OlderDoor>(door));
-  });
-  auto server = w.sim.wait(serveRpc(w.clientProcess->env, "client:72", kj::mv(older)));
-  w.names.view.nodes[NodeId(2)].addresses = {"client:72"};
-  w.names.publish();
-  EXPECT_EQ(w.update({blockNo(5), {{0, 1}, {2, 1}}}, "ab"), Errno::OK);
-  EXPECT_EQ(w.update({.block = blockNo(5), .hole = {0, 1}}, ""), Errno::OK);
-  EXPECT_EQ(w.stored(2, 5), "..b");
-  EXPECT_NE(w.stores[1].server->metrics().find("whole_blocks_total 2"), std::string::npos);
 }
 
 TEST(Chain, C8APreallocationSparesPromisedRoomAndIsRefusedWhole) {

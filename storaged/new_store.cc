@@ -62,8 +62,7 @@ Task<NewStore> mayBeginStore(Env& env, NewStoreQuestion question) {
     if (*err == Errno::OK) co_return NewStore::MAY_BEGIN;
     co_return *err == Errno::EXIST ? NewStore::IS_KNOWN : NewStore::NO_ANSWER;
   }
-  bool older = KJ_ASSERT_NONNULL(answer.failure).getType() == kj::Exception::Type::UNIMPLEMENTED;
-  co_return older ? NewStore::MAY_BEGIN : NewStore::NO_ANSWER;
+  co_return NewStore::NO_ANSWER;
 }
 
 }  // namespace dfs

@@ -29,6 +29,6 @@ struct NewStoreQuestion {
 
 Task<NewStore> mayBeginStore(Env& env, NewStoreQuestion question);  // `env` outlives it
 // MAY_BEGIN also if there is a store. Otherwise nothing was written: ask again, of the directory opened anew. Throws with a
-// sentence if a store has lost its identity. A name server that knows no such question says yes.
+// sentence if a store has lost its identity.
 
 }  // namespace dfs

@@ -226,11 +226,7 @@ Task<void> StorageServer::Impl::start() {
   if (condition.hasLostUpdates || (condition.isNew && started.saw != std::vector<uint64_t>{1}))
     started = co_await forgetEarlierStarts(&env, started);
   locks = kj::heap<UpdateLocks>(*store);
-  keeper.onInstall([this]() {
-    if (keeper.isFormatFinal()) store->finalizeFormat();
-    if (supports(keeper.view().format, Feature::STORE_TREE_INDEX)) store->convertFormat();
-    warnOfOtherClass();
-  });
+  keeper.onInstall([this]() { warnOfOtherClass(); });
   co_await assemble();
   schema::StoreAdmin::Client admin =
       kj::heap<AdminAccess>(*parts, *setAside, kj::addRef(*calls),

@@ -19,6 +19,29 @@ TEST(Chain, AWriteThatIsAnsweredIsCommittedOnEveryMember) {
   }
 }
 
+TEST(Chain, AStoreWaitsUntilOlderNameServersAreUpgraded) {
+  for (uint32_t format : {0U, kServedFormatMin - 1}) {
+    World w(1);
+    EXPECT_EQ(w.sim.wait(w.write(1, 1, 5, "hello")), Errno::OK);
+    w.kill(1);
+    w.names.view.format = format;
+    w.start(1);
+    w.sim.pass(30'000);
+    auto& server = *w.stores[1].server;
+    EXPECT_FALSE(server.ready());
+    EXPECT_TRUE(server.statusJson().contains("older than 0.12.0")) << server.statusJson();
+    EXPECT_EQ(w.sim.wait(w.read(1, 5)), "wrongEpoch");
+    EXPECT_EQ(w.names.registeredReleases, std::vector(2, kRelease)) << "one for each start";
+
+    w.names.view.format = kServedFormatMin;
+    w.names.publish();
+    w.sim.pass(3000);
+    EXPECT_TRUE(server.ready());
+    EXPECT_FALSE(server.statusJson().contains("older than"));
+    EXPECT_EQ(w.sim.wait(w.read(1, 5)), "hello");
+  }
+}
+
 TEST(Chain, ARepeatIsDoneOnceAlsoAfterTheChainHasMoved) {
   World w(2);
   EXPECT_EQ(w.sim.wait(w.write(1, 1, 5, "one")), Errno::OK);

@@ -18,9 +18,11 @@ constexpr uint32_t kBlocksCountedAtOnce = 4;
 
 kj::Maybe<Meta> BlockIndex::load() {
   auto stored = kv_.get(kMetaTable, bytesOf(kMetaKey));
-  if (stored == nullptr) return nullptr;
+  if (stored == nullptr) {
+    countedBelow_ = kAllCounted;
+    return nullptr;
+  }
   auto meta = decodeMeta(KJ_ASSERT_NONNULL(stored));
-  finalized_ = meta.finalized;
   auto usage = kv_.get(kMetaTable, bytesOf(kUsageKey)).map(decodeUsage).orDefault(Usage());
   if (usage.log == meta.log) {
     held_ = kj::mv(usage.held);
@@ -87,12 +89,9 @@ kj::Promise<Errno> BlockIndex::commit(Meta meta) {
   auto ends = pool_.ends();
   if (!hasTree()) ends.resize(kSumsKind);
   meta.countedBelow = countedBelow_;
-  meta.finalized = finalized_;
-  bool keepsUsage = meta.format > kSingleSlotFormat || countedBelow_ == kAllCounted;
   kv_.put(kMetaTable, bytesOf(kMetaKey), bytesOf(encode(meta)));
   kv_.put(kMetaTable, bytesOf(kSurveyKey), bytesOf(encode(Survey{blockCount_, ends, uncertain()})));
-  kv_.put(kMetaTable, bytesOf(kUsageKey),
-          bytesOf(encode(keepsUsage ? Usage{meta.log, held_} : Usage())));
+  kv_.put(kMetaTable, bytesOf(kUsageKey), bytesOf(encode(Usage{meta.log, held_})));
   kv_.put(kMetaTable, bytesOf(kRollbacksKey), bytesOf(encode(Rollbacks{meta.log, rolledBack_})));
   dirty_ = false;
   return kv_.commit();
@@ -315,8 +314,6 @@ void BlockIndex::markShared(BlockId block) {
 }
 
 void BlockIndex::put(BlockId block, BlockRecord record) {
-  finalized_ = finalized_ || !record.fitsOneSlot();
-  if (!finalized_ && !record.isDense()) record.exact = false;
   kv_.put(kRecordTable, bytesOf(recordKey(block)), bytesOf(encode(record)));
   dirty_ = true;
   if (record.committed && !record.doubtful) {

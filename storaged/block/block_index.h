@@ -62,8 +62,6 @@ class BlockIndex {
   void markShared(BlockId block);
   void convert(BlockId block);  // to a record of format 5
 
-  void finalizeFormat() { finalized_ = true; }
-  bool isFinalized() const { return finalized_; }  // also by a record that needs format 4 (B9)
   bool hasTree() const { return kv_.stage() != IndexStage::LMDB; }
   void beginConversion();  // as in IndexKv
   uint64_t blocksToConvert() const { return hasTree() ? unconverted_ : blockCount_; }
@@ -95,7 +93,6 @@ class BlockIndex {
   SharedSlots shared_{kv_};
   DigestTable digests_{kv_};
   bool dirty_ = false;
-  bool finalized_ = false;
   uint64_t blockCount_ = 0;
   uint64_t unconverted_ = 0;
   std::set<uint64_t> unrestorableSums_;  // by their checksums

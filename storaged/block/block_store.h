@@ -208,10 +208,6 @@ class BlockStore {
   // The same, perhaps without digests, which need a read from the disk.
   virtual uint64_t position(BlockId block) = 0;
   // Reading blocks in this order takes the fewest seeks.
-  virtual void finalizeFormat() = 0;
-  // No older release will open this store again (B9). To be repeated after each start.
-  virtual void convertFormat() = 0;
-  // The same for the releases before format 5, to which it converts in the background (B11).
   virtual kj::Promise<Errno> sync() = 0;
   virtual bool unsynced(BlockId block) = 0;
   // There is an update of it that no sync() has covered (C9: another session's unit is synced
@@ -274,14 +270,15 @@ struct StoreIdentity {
 };
 
 enum class StoreUse {
-  SERVICE,
-  RESCUE,  // the index is not scanned, so a damaged entry costs only its own block
+  SERVICE,  // A store of an older format converts in the background (B11).
+  RESCUE,   // The index is neither converted nor scanned, so a damaged entry costs only its block.
+  KEEP_LMDB,  // The store serves without converting. Tests write disks of format 4 this way.
 };
 
 kj::Promise<kj::Own<BlockStore>> openBlockStore(Env& env, StoreUse use = StoreUse::SERVICE);
 // Opens what lies in the data directory and replays the intent log into the index. Throws with a
 // sentence that names file and offset if something there cannot be trusted, and then changes
-// nothing.
+// nothing. A directory that has only its identity becomes a store of kStoreFormat.
 
 kj::Promise<kj::Maybe<StoreIdentity>> readIdentity(Env& env);
 kj::Promise<void> writeIdentity(Env& env, StoreIdentity identity);

@@ -232,8 +232,8 @@ TEST(BlockStore, SmallBlocksLieTogetherAndMoveWhenTheyGrow) {
   EXPECT_EQ(w.all(BlockId(ChainId(1), 8)), "small");
 }
 
-TEST(BlockStore, AStoreWorksBeforeItKnowsWhichSlotsAreFree) {
-  World w(16);
+TEST(BlockStore, AStoreOfFormat4WorksBeforeItKnowsWhichSlotsAreFree) {
+  World w(16, 512 << 20, Format::LMDB);
   std::map<uint64_t, std::string> model;
   auto put = [&](uint64_t n, std::string text) {
     ASSERT_EQ(w.apply(BlockId(ChainId(1), n), 1 + n % 7 + model.count(n), 0, text), Errno::OK);

@@ -147,7 +147,7 @@ Task<Errno> BlockUpdater::carryOver(Update& update) {
 
 UnitSet BlockUpdater::worthRelocating(const UnitSet& overwritten) {
   // Through the log they would be written twice.
-  if (!parts_.index.isFinalized() || !parts_.segments.punches()) return {};
+  if (!parts_.segments.punches()) return {};
   UnitSet units;
   for (auto run : runsOf(overwritten)) {
     if (run.span().bytes >= kLargeBytes) units |= unitRange(run.first, run.end);
@@ -203,7 +203,6 @@ Intent BlockUpdater::intentOf(Update& update) {
   record.layout = record.layout.only(update.kept() & ~units.set() & ~update.preallocated);
   record.layout.add(update.direct);
   record.layout.add(update.logged);
-  parts_.allocator.ensureSlot(update.claim, record);
 
   intent.cleared = update.edit.cleared();
   intent.changed = units.set() | update.edit.lost();

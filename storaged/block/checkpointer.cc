@@ -1,7 +1,5 @@
 #include "storaged/block/checkpointer.h"
 
-#include "storaged/block/legacy/downgrade.h"
-
 namespace dfs::block {
 namespace {
 
@@ -146,14 +144,11 @@ Task<Errno> Checkpointer::close() {
   journal_.stop();
   beginsConversion_ = false;
   auto err = co_await checkpoint();
-  if (err == Errno::OK && parts_.index.hasTree()) {
-    // With the slots that this checkpoint has freed, so that the next start has nothing to do.
-    parts_.index.space.isClosed = true;
-    recordSpace();
-    co_return co_await parts_.index.commit(metaAfter(parts_.log.number()));
-  }
-  if (err != Errno::OK) co_return err;
-  co_return co_await downgradeUnlessFinalized(parts_, journal_.sequence());
+  if (err != Errno::OK || !parts_.index.hasTree()) co_return err;
+  // This commit records the slots that the checkpoint has freed, so the next start has no work.
+  parts_.index.space.isClosed = true;
+  recordSpace();
+  co_return co_await parts_.index.commit(metaAfter(parts_.log.number()));
 }
 
 }  // namespace dfs::block

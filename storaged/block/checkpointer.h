@@ -25,7 +25,7 @@ class Checkpointer {
   beginConversion();  // the same; that one is the last of format 4. REQUIRES: as for IndexKv::lmdb()
   bool isClosing() const { return closing_; }
   Task<Errno> close();
-  // The last checkpoint; it leaves the previous format where that is possible (B9). NO_SPACE: the next start completes it.
+  // This takes the last checkpoint. After NO_SPACE, the next start completes it.
 
  private:
   Task<Errno> checkpoint();

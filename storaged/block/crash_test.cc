@@ -316,14 +316,20 @@ TEST(StoreCrash, Y12AFailedWriteBackThatNobodyHasHeardOfChangesTheSince) {
 }
 
 TEST(StoreCrash, AnIndexThatWasLostIsNotTakenForANewOne) {
-  World w(14);
-  ASSERT_EQ(w.apply(kBlock, 1, 0, "text"), Errno::OK);
-  w.store->close().wait(w.sim.scope);
-  w.kill();
-  w.machine().disk.loseStores();
-  auto failed = kj::runCatchingExceptions([&]() { w.open(); });
-  auto reason = std::string(KJ_ASSERT_NONNULL(failed).getDescription().cStr());
-  EXPECT_NE(reason.find("index"), std::string::npos) << reason;
+  for (auto format : {Format::LMDB, Format::TREE}) {
+    World w(14, 512 << 20, format);
+    ASSERT_EQ(w.apply(kBlock, 1, 0, "text"), Errno::OK);
+    w.store->close().wait(w.sim.scope);
+    w.kill();
+    auto& disk = w.machine().disk;
+    disk.loseStores();
+    for (const auto& path : disk.files()) {
+      if (path.starts_with("/store/index/")) disk.damage(path, 0, SimDisk::Damage::DELETED);
+    }
+    auto failed = kj::runCatchingExceptions([&]() { w.open(StoreUse::SERVICE); });
+    auto reason = std::string(KJ_ASSERT_NONNULL(failed).getDescription().cStr());
+    EXPECT_NE(reason.find("index"), std::string::npos) << reason;
+  }
 }
 
 }  // namespace

@@ -11,14 +11,14 @@ struct BadInode : World {
   // Four small blocks in one segment file, whose synced overwrites are only in the log when the file stops opening.
   static constexpr uint32_t kUnits = 3;
 
-  explicit BadInode(uint64_t seed) : World(seed) {
-    store->finalizeFormat();
+  explicit BadInode(uint64_t seed, Format format = Format::TREE) : World(seed, 512 << 20, format) {
     for (uint64_t i = 1; i <= 4; ++i) write({ChainId(5), i}, 0, kUnits);
     store->close().wait(sim.scope);
     restart();
     for (uint64_t i = 1; i <= 4; ++i) write({ChainId(5), i}, i % kUnits, 1);
     EXPECT_EQ(sync(), Errno::OK);
     powerCut();
+    keepsLmdb = false;
     auto files = disk().files();
     segment = *std::find_if(files.begin(), files.end(),
                             [](const auto& path) { return path.ends_with("/16k-000000"); });
@@ -29,7 +29,6 @@ struct BadInode : World {
   void restart() {
     kill();
     open();
-    store->finalizeFormat();
   }
   void write(BlockId block, uint32_t unit, uint32_t count) {
     std::string text(size_t{count} * kUnitBytes, static_cast<char>('a' + ++version % 26));
@@ -47,8 +46,8 @@ struct BadInode : World {
 };
 
 TEST(DeferredUnits, B15OverwritesReadBackWhenTheirFileOpensAgain) {
-  for (uint64_t seed : {0, 1}) {
-    BadInode w(seed);
+  for (auto format : {Format::LMDB, Format::TREE}) {
+    BadInode w(1, format);
     w.open();
     EXPECT_FALSE(w.read({ChainId(5), 1}, 0, kUnitBytes).ok());
     w.sim.pass(70'000);
@@ -60,8 +59,8 @@ TEST(DeferredUnits, B15OverwritesReadBackWhenTheirFileOpensAgain) {
 }
 
 TEST(DeferredUnits, B15APowerCutAtAnyStepLosesNoneAndUndoesNoLaterWrite) {
-  for (uint64_t seed : {0, 1}) {
-    BadInode w(seed);
+  for (auto format : {Format::LMDB, Format::TREE}) {
+    BadInode w(1, format);
     std::vector<SimDisk::Copy> cuts;
     w.disk().onStep([&]() { cuts.push_back(w.disk().copy()); });
     w.open();

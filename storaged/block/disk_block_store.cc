@@ -8,17 +8,23 @@
 
 namespace dfs::block {
 
-Task<void> DiskBlockStore::start(StoreUse use) {
+Task<void> DiskBlockStore::start(StoreUse use, bool hasCluster) {
   co_await parts_.segments.probePunching();
   auto recovered = co_await recover(parts_, reader_);
   journal_.start(recovered.sequence);
   tasks_.add(checkpointer_.run());
-  if (use != StoreUse::SERVICE) co_return;
+  if (use == StoreUse::RESCUE) co_return;
   tasks_.add(parts_.segments.checkExpectedFiles());
-  tasks_.add(catchUp(kj::mv(recovered)));
+  if (hasCluster) {
+    tasks_.add(catchUp(kj::mv(recovered), use));
+    co_return;
+  }
+  // The conversion and the first registration both rewrite the file `identity`, so they must not
+  // overlap. A store without a cluster is empty, and converts in a moment.
+  co_await catchUp(kj::mv(recovered), use);
 }
 
-Task<void> DiskBlockStore::catchUp(Recovered recovered) {
+Task<void> DiskBlockStore::catchUp(Recovered recovered, StoreUse use) {
   if (!index().hasTree()) {
     kj::Promise<void> counted = countUsage(parts_);
     co_await findFreeSlots(parts_);
@@ -28,7 +34,7 @@ Task<void> DiskBlockStore::catchUp(Recovered recovered) {
     tasks_.add(tidier_.sweepAfterCrash(kj::mv(recovered.lastWritten)));
   }
   tasks_.add(parts_.pool.measureKept());
-  co_await converter_.run();
+  if (use == StoreUse::SERVICE) co_await converter_.run();
 }
 
 SumsEntry DiskBlockStore::sumsEntryOf(BlockId block) {
@@ -38,8 +44,7 @@ SumsEntry DiskBlockStore::sumsEntryOf(BlockId block) {
 StoreCondition DiskBlockStore::condition() {
   auto condition = parts_.health.condition();
   condition.format = parts_.kv.stage() == IndexStage::TREE ? kStoreFormat : kIntentLogFormat;
-  condition.blocksToConvert =
-      converter_.isAllowed() || index().hasTree() ? index().blocksToConvert() : 0;
+  condition.blocksToConvert = index().blocksToConvert();
   condition.isIndexDiskFull = parts_.room.isIndexDiskFull();
   condition.isOutOfDescriptors = parts_.disk.wasShortRecently();
   return condition;
@@ -135,9 +140,10 @@ namespace {
 Task<kj::Own<BlockStore>> openStore(Env& env, StoreUse use) {
   auto identity = co_await readIdentity(env);
   KJ_REQUIRE(identity != nullptr, "the store has no identity");
+  auto cluster = KJ_ASSERT_NONNULL(identity).cluster;
   auto cell = env.disk.sinceCell(KJ_ASSERT_NONNULL(identity).store);
   auto store = kj::heap<DiskBlockStore>(env, kj::mv(cell), use);
-  co_await store->start(use);
+  co_await store->start(use, static_cast<bool>(cluster));
   co_return kj::mv(store);
 }
 

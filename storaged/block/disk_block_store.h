@@ -15,7 +15,7 @@ class DiskBlockStore final : public BlockStore {
   DiskBlockStore(Env& env, kj::Own<SinceCell> cell, StoreUse use)
       : parts_(env, kj::mv(cell), use) {}
 
-  Task<void> start(StoreUse use);  // as recover()
+  Task<void> start(StoreUse use, bool hasCluster);  // It throws as recover() does.
   StoreParts& parts() { return parts_; }
   Journal& journal() { return journal_; }
   BlockIndex& index() { return parts_.index; }
@@ -40,8 +40,6 @@ class DiskBlockStore final : public BlockStore {
   kj::Promise<std::vector<SharedUnits>> sharing(BlockId block) override;
   kj::Promise<std::vector<SharedUnits>> sharers(BlockId block) override;
   uint64_t position(BlockId block) override;
-  void finalizeFormat() override { index().finalizeFormat(); }
-  void convertFormat() override { converter_.allow(); }
   kj::Promise<Errno> sync() override { return journal_.sync(); }
   bool unsynced(BlockId block) override { return journal_.isUnsynced(block); }
   kj::Promise<Outcome<kj::Own<BlockInstall>>> install(BlockId block, uint32_t length,
@@ -80,7 +78,7 @@ class DiskBlockStore final : public BlockStore {
 
  private:
   SumsEntry sumsEntryOf(BlockId block);
-  Task<void> catchUp(Recovered recovered);
+  Task<void> catchUp(Recovered recovered, StoreUse use);
 
   StoreParts parts_;
   BlockLocks locks_;

@@ -133,7 +133,7 @@ Task<Errno> DiskInstall::writeUnits(NewUnits units) {
 kj::Promise<Errno> DiskInstall::allocate(UnitSet units) {
   units &= intent_.changed & ~intent_.record.layout.units();
   for (auto unit : unitsIn(units)) units[unit] = intent_.sums[unit] == 0;
-  if (units.none() || !parts_.index.isFinalized()) return Errno::OK;
+  if (units.none()) return Errno::OK;
   intent_.record.preallocated = true;
   return store(NewUnits(), units);
 }
@@ -175,7 +175,6 @@ Task<Errno> DiskInstall::replace() {
   while (locks_.isLocked(intent_.block)) co_await locks_.nextUnlock();
   auto lock = locks_.lock(intent_.block);
   co_await parts_.index.prefetchForUpdate(intent_.block);
-  parts_.allocator.ensureSlot(claim_, intent_.record);
   auto err = co_await journal_.append(intent_, {}, claim_, nullptr);
   if (err == Errno::OK) parts_.repaired.note(intent_.block, badShared_);
   co_return err;

@@ -42,7 +42,7 @@ TEST(DiskUsage, TotalsThatAnOlderReleaseLeftBehindAreRecounted) {
   index->put(block::kMetaTable, block::bytesOf("usage"), block::bytesOf(stale));
   ASSERT_EQ(index->commit().wait(w.sim.scope), Errno::OK);
   index = nullptr;
-  w.open();
+  w.upgrade();
   for (uint64_t i : {1, 600}) {  // behind the scan, and ahead of it
     ASSERT_EQ(w.apply(BlockId(ChainId(1), i), 2, 0, "x"), Errno::OK);
   }

@@ -18,6 +18,8 @@ constexpr uint8_t kDoubtfulFlag = 2;
 constexpr uint8_t kExactFlag = 4;  // older releases ignore it, and clear it with each change
 constexpr uint8_t kSharedFlag = 8;
 constexpr uint8_t kPreallocatedFlag = 16;
+// Release 0.12.0 reads this word of Meta. Without it, that release would write records of format 3.
+constexpr uint64_t kUsesAllRecordForms = 1;
 
 std::string bigEndian(uint64_t value) {
   std::string key(8, 0);
@@ -25,15 +27,17 @@ std::string bigEndian(uint64_t value) {
   return key;
 }
 
-}  // namespace
-
-bool BlockRecord::fitsOneSlot() const {
-  return !shared && !preallocated && label.empty() && layout.slots.size() == 1 &&
-         length <= bytesIn(layout.slots.begin()->first);
+bool isImpliedBySlot(const BlockRecord& r) {
+  // The number of its slot and its length say everything about such a block's layout.
+  return !r.shared && !r.preallocated && r.label.empty() && r.layout.slots.size() == 1 &&
+         r.length <= bytesIn(r.layout.slots.begin()->first) &&
+         r.layout.units() == unitRange(0, unitsUpTo(r.length));
 }
 
+}  // namespace
+
 void putRecord(Encoder& to, const BlockRecord& r) {
-  bool isShort = !r.exact || (r.fitsOneSlot() && r.isDense());
+  bool isShort = !r.exact || isImpliedBySlot(r);
   uint8_t flags = (r.committed ? kCommittedFlag : 0) | (r.doubtful ? kDoubtfulFlag : 0) |
                   (r.exact ? kExactFlag : 0) | (r.shared ? kSharedFlag : 0) |
                   (r.preallocated ? kPreallocatedFlag : 0);
@@ -135,8 +139,7 @@ UnitCounts decodeCounts(Bytes bytes) {
 std::string encode(const Meta& meta) {
   Encoder w;
   w.put(meta.log).put(meta.sequence).put(meta.format);
-  if (meta.format <= kSingleSlotFormat) return w.finish();
-  w.put(meta.redoLog).put(meta.salt).put(meta.countedBelow.value).put<uint64_t>(meta.finalized);
+  w.put(meta.redoLog).put(meta.salt).put(meta.countedBelow.value).put(kUsesAllRecordForms);
   for (auto sequence : meta.rejected) w.put(sequence);
   return w.finish();
 }
@@ -155,7 +158,7 @@ Meta decodeMeta(Bytes bytes) {
   meta.redoLog = r.get<uint64_t>();
   meta.salt = r.get<uint64_t>();
   meta.countedBelow = BlockId(r.get<uint64_t>());
-  meta.finalized = r.get<uint64_t>() != 0;
+  r.get<uint64_t>();  // This is the place of kUsesAllRecordForms.
   while (!r.atEnd()) meta.rejected.insert(r.get<uint64_t>());
   return meta;
 }

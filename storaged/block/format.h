@@ -74,9 +74,6 @@ struct BlockRecord : StoredBlock {
   bool shared = false;        // its slots have UnitCounts; otherwise they are its own
   bool preallocated = false;  // the layout may have units without a sum
   std::optional<SumsEntry> sums;  // only in the index. Without it they are in kSumTable
-
-  bool fitsOneSlot() const;  // kSingleSlotFormat can describe it
-  bool isDense() const { return layout.units() == unitRange(0, unitsUpTo(length)); }
 };
 
 struct CountedRun {
@@ -94,7 +91,6 @@ struct Meta {
       0;  // the logs from here to `log`, while they exist, have units that may not be in place
   uint64_t salt = 0;  // of the logs' checksums; secret, so that file data cannot pass for a record
   BlockId countedBelow = kAllCounted;  // Usage covers these blocks, and all that share
-  bool finalized = false;              // B9
   std::set<uint64_t> rejected = {};    // intents in those logs that do not count
 };
 
@@ -132,7 +128,7 @@ std::string encode(const Group& group);
 Group decodeGroup(Bytes bytes);
 std::string encode(const UnitCounts& counts);
 UnitCounts decodeCounts(Bytes bytes);
-std::string encode(const Meta& meta);
+std::string encode(const Meta& meta);  // REQUIRES: its format is above kSingleSlotFormat.
 Meta decodeMeta(Bytes bytes);
 std::string encode(const Survey& survey);
 Survey decodeSurvey(Bytes bytes);

@@ -62,7 +62,7 @@ TEST(Format, ARecordHasTheseBytes) {
 }
 
 TEST(Format, TheIndexNamesItsVersionAndANewerOneIsRefused) {
-  auto bytes = encode(Meta{1, 2});
+  auto bytes = Encoder().put(uint64_t{1}).put(uint64_t{2}).put(kSingleSlotFormat).finish();
   EXPECT_EQ(hex(bytes),
             "0100000000000000"
             "0200000000000000"
@@ -151,7 +151,7 @@ TEST(Format, ARecordOfFormat5EndsWithItsSums) {
 
 TEST(Format, CountsAndTheMetaRecordHaveTheseBytes) {
   EXPECT_EQ(hex(encode(UnitCounts{{3, 2}, {kUnitsPerBlock, 0}})), "030002000000000400000000");
-  auto bytes = encode(Meta{1, 2, 4, 5, 6, BlockId(7), true, {8}});
+  auto bytes = encode(Meta{1, 2, 4, 5, 6, BlockId(7), {8}});
   EXPECT_EQ(hex(bytes),
             "0100000000000000020000000000000004000000000000000500000000000000"
             "0600000000000000070000000000000001000000000000000800000000000000");

@@ -95,8 +95,10 @@ Task<kj::Maybe<StoreIdentity>> readNow(Env& env) {
 
 Task<void> writeNow(Env& env, StoreIdentity identity) {
   auto file = co_await readEitherIdentity(env);
-  if (!file.isIntact()) {  // a new store, or one that is being rescued
-    file.version = kVersionWithLmdb;
+  if (!file.isIntact()) {
+    // A new store has no index yet. One that is being rescued has either kind.
+    auto index = co_await env.disk.list("index");
+    file.version = index.err() == Errno::NO_ENT ? kVersionWithTree : kVersionWithLmdb;
     for (const auto* name : block::kTreeFiles) {
       auto tree = co_await env.disk.open(name, OpenMode::MUST_EXIST);
       if (tree.ok()) file.version = kVersionWithTree;
@@ -121,10 +123,10 @@ Task<bool> block::identityNamesTree(Env& env) {
   co_return file.version == kVersionWithTree;
 }
 
-Task<Errno> block::nameIndexInIdentity(Env& env, bool isTree) {
+Task<Errno> block::nameTreeInIdentity(Env& env) {
   auto file = co_await readEitherIdentity(env);
   if (!file.isIntact()) co_return Errno::IO;
-  file.version = isTree ? kVersionWithTree : kVersionWithLmdb;
+  file.version = kVersionWithTree;
   co_return co_await writeBothIdentities(env, file);
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// What the block store itself keeps in the file `identity`: whether its index is the tree. Older releases refuse such a store.
+// The block store records in the file `identity` whether its index is the tree.
 //
 // Thread: the loop's. One of these at a time.
 
@@ -9,7 +9,7 @@
 namespace dfs::block {
 
 Task<bool> identityNamesTree(Env& env);
-Task<Errno> nameIndexInIdentity(Env& env, bool isTree);  // durably. NO_SPACE, IO
+Task<Errno> nameTreeInIdentity(Env& env);  // It is durable. It can fail with NO_SPACE or IO.
 Task<bool> repairIdentity(Env& env);  // makes the file and its copy equal. True: one was damaged
 
 }  // namespace dfs::block

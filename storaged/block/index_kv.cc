@@ -36,22 +36,20 @@ IndexKv::IndexKv(Env& env, DamageListener& listener,
 Task<void> IndexKv::open(bool mayBeNew) {
   co_await verifyIdentity();
   identityNamesTree_ = co_await identityNamesTree(env_);
-  bool found = false;
-  if (identityNamesTree_) found = co_await tree_->open();
-  if (identityNamesTree_ && !found) {
-    KJ_REQUIRE(
-        mayBeNew,
-        "both files of the block index are lost or damaged. This store is left as it is. Its data "
-        "is on the other "
-        "members of its chains: move the data directory away and start the daemon on an empty one");
-    auto err = co_await env_.disk.removeKv(kIndexDirectory);
-    if (err == Errno::OK) err = co_await nameIndexInIdentity(env_, false);
-    KJ_REQUIRE(err == Errno::OK, "the store cannot begin a new index", nameOf(err));
-    identityNamesTree_ = false;
-  }
-  if (found && !LmdbIndex::isBeingConvertedInto(*treeKv_)) {
-    (void)co_await env_.disk.removeKv(kIndexDirectory);  // or at the next start
-    co_return;
+  if (identityNamesTree_) {
+    bool found = co_await tree_->open();
+    if (!found) {
+      KJ_REQUIRE(mayBeNew,
+                 "both files of the block index are lost or damaged. This store is left as it is. "
+                 "Its data is on the other members of its chains: move the data directory away and "
+                 "start the daemon on an empty one");
+      auto err = co_await tree_->create();
+      KJ_REQUIRE(err == Errno::OK, "the store cannot begin a new index", nameOf(err));
+    }
+    if (!LmdbIndex::isBeingConvertedInto(*treeKv_)) {
+      (void)co_await env_.disk.removeKv(kIndexDirectory);  // or at the next start
+      co_return;
+    }
   }
   auto lmdb = co_await env_.disk.openKv(kIndexDirectory);
   lmdb_ = kj::heap<LmdbIndex>(kj::mv(lmdb), *treeKv_);
@@ -100,7 +98,7 @@ Task<Errno> IndexKv::commitTree(const KvDelta& delta) {
   if (err == Errno::OK) err = co_await tree_->commit(delta);
   if (err == Errno::OK && !identityNamesTree_) {
     auto turn = co_await identity_.alone();
-    err = co_await nameIndexInIdentity(env_, true);
+    err = co_await nameTreeInIdentity(env_);
   }
   if (err != Errno::OK) co_return err;
   identityNamesTree_ = true;

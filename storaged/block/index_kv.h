@@ -1,8 +1,12 @@
 #pragma once
 // Where the tables of the index are: in LMDB up to format 4, in the tree from format 5 on, and in both during the conversion (B11).
 //
-// The first commit of the tree ends with raising the version of the file `identity`: until then a start discards the tree, and replays
-// the log into LMDB. The commit after the conversion's end deletes LMDB's file.
+// The file `identity` of a new store names the tree from the beginning. A start that finds no
+// commit in that tree, and no segment files, creates the tree again.
+//
+// In a conversion, the first commit of the tree ends with raising the version of that file. Until
+// then a start discards the tree, and replays the log into LMDB. The commit after the conversion's
+// end deletes LMDB's file.
 //
 // Thread: the loop's. Owner: StoreParts.
 

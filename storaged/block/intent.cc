@@ -9,7 +9,7 @@ namespace {
 
 constexpr size_t kFrameHeadBytes = 16;
 constexpr size_t kIntentHeadBytes = 25;
-constexpr uint64_t kSyncEpoch = UINT64_MAX;  // no block has it, so release 0.11.0 skips the record
+constexpr uint64_t kSyncEpoch = UINT64_MAX;  // No block has it, so the record commits nothing.
 
 }  // namespace
 

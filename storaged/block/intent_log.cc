@@ -61,19 +61,6 @@ Task<void> IntentLog::holdSpare() {
   (void)co_await env_.disk.remove(nameOf(kSpare));  // or it stays, with what it has got
 }
 
-Task<Errno> IntentLog::wipe() {
-  const uint64_t numbers[] = {number_, kSpare};
-  for (auto number : numbers) {
-    auto file = co_await env_.disk.open(nameOf(number), OpenMode::CREATE);
-    if (!file.ok()) co_return file.err();
-    auto err = co_await (*file)->truncate(0);
-    if (err == Errno::OK) err = co_await (*file)->allocate(0, capacity_);
-    if (err == Errno::OK) err = co_await (*file)->sync();
-    if (err != Errno::OK) co_return err;
-  }
-  co_return Errno::OK;
-}
-
 void IntentLog::use(uint64_t salt) {
   KJ_REQUIRE(!writing_ && prepared_.get() != nullptr,
              "the intent log is changed while records wait");

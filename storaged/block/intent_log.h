@@ -32,8 +32,6 @@ class IntentLog {
   // That one becomes the spare one, durably. There may be none of that number.
   Task<void> holdSpare();
   // Makes a spare one if there is none, and room.
-  Task<Errno> wipe();
-  // Empties both files, for an older release that could take file data in them for records.
 
   kj::Promise<Errno> append(const Intent& intent);
   // When it is in the page cache. It is written even if the promise is dropped.

@@ -9,7 +9,6 @@ namespace {
 struct ManyBlocks : World {
   explicit ManyBlocks(uint64_t count, Format format = Format::TREE, uint64_t seed = 1)
       : World(seed, uint64_t{1} << 32, format) {
-    store->finalizeFormat();
     for (uint64_t n = 1; n <= count; ++n) put(n);
   }
   static BlockId id(uint64_t n) { return {ChainId(1 + n % 3), n}; }
@@ -80,14 +79,13 @@ TEST(LargeStore, B11AConversionUnderLoadSurvivesPowerCutsAndEndsWithTheDigestsOf
     EXPECT_FALSE(w.store->rangeDigests(BlockId(ChainId(1), 0), kRangeBits[0])
                      .wait(w.sim.scope)
                      ->has_value());
+    w.upgrade();
     uint32_t cutsAmid = 0;
     for (auto last = w.store->condition(); w.store->condition().format != kStoreFormat;) {
-      w.store->convertFormat();
       auto n = 1 + w.sim.random.below(1600);
       w.sim.random.chance(30) ? w.erase(n) : w.put(n);
       auto left = w.store->condition().blocksToConvert;
-      if (left == 0 || left + 500 > (last.blocksToConvert == 0 ? 1500 : last.blocksToConvert))
-        continue;
+      if (left == 0 || left + 500 > last.blocksToConvert) continue;
       last = w.store->condition();
       w.restart();  // keeps the progress
       EXPECT_LE(w.store->condition().blocksToConvert, left);
@@ -119,7 +117,7 @@ TEST(LargeStore, B11AConversionUnderLoadSurvivesPowerCutsAndEndsWithTheDigestsOf
 }
 
 TEST(LargeStore, DuringTheConversionTheIndexIsAMapWhateverIsErased) {
-  World w(2);
+  World w(2, 512 << 20, Format::LMDB);
   auto& kv = kj::downcast<block::DiskBlockStore>(*w.store).parts().kv;
   auto& random = w.sim.random;
   auto table = [&]() { return random.chance(50) ? block::kCountTable : block::kUserTable; };
@@ -243,7 +241,8 @@ TEST(LargeStore, AMissingGroupOfSumsInTheOlderFormatIsNoHole) {
   for (int conversions = 0; conversions < 2; ++conversions) {
     EXPECT_EQ(w.read(w.id(100), 20 * kUnitBytes, 3).err(), Errno::CORRUPT);
     EXPECT_EQ(*w.read(w.id(100), 0, 3), "xxx");
-    w.convert();
+    w.upgrade();
+    w.awaitConversion();
   }
 }
 
@@ -262,8 +261,8 @@ TEST(LargeStore, ADirectoryWithOnlyItsSmallFilesLeftIsKnownToBeNew) {
   remove("/store/segments/");
   w.open();
   EXPECT_TRUE(w.store->condition().isNew);
+  EXPECT_EQ(w.store->condition().format, kStoreFormat);
   w.put(1);
-  w.convert();
   w.restart();
   w.check();
 }

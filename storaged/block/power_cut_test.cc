@@ -1,4 +1,4 @@
-// Method: seeded updates of every kind overlap with each other, with syncs, checkpoints and the conversion to format 5. At each step of the disk a copy is
+// Method: seeded updates of every kind overlap with each other, with syncs, checkpoints and, in an old store, the conversion. At each step of the disk a copy is
 // taken as a power cut would leave it, torn sectors included. Each copy is then opened, and cut again during that recovery. Every
 // block must be exactly as after one of its updates, and no older than at the last sync. DFS_SIM_SEEDS runs more seeds.
 // Failed flushes are tried in the same way, with a kill in place of the power cut: what the next start finds must outlive a reboot.
@@ -15,14 +15,12 @@ class PowerCuts {
  public:
   enum class Fault { POWER_CUT, FAILED_FLUSH };
 
-  PowerCuts(uint64_t seed, bool punches)
-      : w_(seed, 128 << 20, seed % 4 == 1 ? Format::TREE : Format::LMDB),
-        final_(seed % 4 != 0),
-        convertsAfter_(seed % 4 == 3 ? 10 + seed % 11 : UINT32_MAX),
+  PowerCuts(uint64_t seed, bool punches, Format format = Format::TREE)
+      : w_(seed, 128 << 20, format),
+        upgradesAfter_(format == Format::LMDB ? 10 + seed % 11 : UINT32_MAX),
         reach_(seed % 3 == 0 || seed % 8 == 1 ? 400'000 : 40'000),
         punches_(punches) {
     w_.machine().disk.setPunches(punches);
-    if (final_) w_.store->finalizeFormat();
     for (auto& states : states_) states.emplace_back();
   }
 
@@ -35,14 +33,17 @@ class PowerCuts {
           {isCut ? disk.copy() : disk.copyAfterFailedFlush(), synced_, applied_, since_});
     });
     for (uint32_t i = 0; i < rounds; ++i) {
-      if (i >= convertsAfter_) w_.store->convertFormat();
+      if (i == upgradesAfter_) {
+        w_.keepsLmdb = false;
+        restart();
+      }
       round();
     }
     install_ = nullptr;
     check(latest());
-    EXPECT_EQ(kj::downcast<block::DiskBlockStore>(*w_.store).index().isFinalized(), final_);
     disk.onStep(nullptr);
     checkSpace();
+    EXPECT_EQ(w_.store->condition().format, kStoreFormat);
     for (auto& cut : cuts) {
       if (!testing::Test::HasFailure()) isCut ? recoverFrom(cut) : restartAndReboot(cut);
     }
@@ -93,12 +94,14 @@ class PowerCuts {
       auto syncs = w_.machine().disk.syncCount();
       for (int ms = 0; ms < 6000 && w_.machine().disk.syncCount() == syncs; ms += 5) w_.sim.pass(5);
     }
-    if (below(20) != 0) return;
+    if (below(20) == 0) restart();
+  }
+
+  void restart() {
     install_ = nullptr;
     if (below(2) == 0) w_.store->close().wait(w_.sim.scope);
     w_.kill();
     w_.open();
-    if (final_) w_.store->finalizeFormat();
     check(latest());
     EXPECT_EQ(w_.store->since(), since_);
   }
@@ -110,7 +113,7 @@ class PowerCuts {
       return w_.store->erase(idOf(i));
     }
     BlockWrite write{idOf(i), {1, states_[i].size()}};
-    if (final_ && text.empty() && !states_[base].back().empty()) {
+    if (text.empty() && !states_[base].back().empty()) {
       write.base = idOf(base);
       text = states_[base].back();
     }
@@ -129,7 +132,7 @@ class PowerCuts {
       data.append(span.bytes, byte);
     }
     write.punch = below(4) == 0;
-    if (final_ && below(6) == 0) write.allocate = someSpan();
+    if (below(6) == 0) write.allocate = someSpan();
     text.resize(kj::max(text.size(), write.allocate.end()));
     states_[i].push_back(text);
     return w_.applyLater(write, data);
@@ -189,6 +192,7 @@ class PowerCuts {
       w_.powerCut();
       disk.putBack(copy);
       w_.open();
+      if (w_.store->condition().format != kStoreFormat) w_.awaitConversion();
       disk.onStep(nullptr);
       check(cut.synced);
     };
@@ -236,8 +240,7 @@ class PowerCuts {
 
   World w_;
   const uint64_t since_ = w_.store->since();
-  const bool final_;  // otherwise the store must stay within the previous format
-  const uint32_t convertsAfter_;  // rounds
+  const uint32_t upgradesAfter_;  // For so many rounds the store stays in format 4.
   const uint32_t reach_;
   const bool punches_;
   std::array<std::vector<std::string>, kBlocks> states_;  // by version; empty: there is no block
@@ -247,23 +250,73 @@ class PowerCuts {
   std::string installedText_;
 };
 
-TEST(StoreCrash, APowerCutAtAnyStepLosesNothingSyncedAndChangesNoOtherBlock) {
-  const char* seeds = getenv("DFS_SIM_SEEDS");
-  for (uint64_t seed = 1; seed <= (seeds == nullptr ? 4 : std::stoul(seeds)) && !HasFailure();
-       ++seed) {
+void forSeeds(uint64_t byDefault, const std::function<void(uint64_t)>& test) {
+  const char* asked = getenv("DFS_SIM_SEEDS");
+  auto seeds = asked == nullptr ? byDefault : std::stoul(asked);
+  for (uint64_t seed = 1; seed <= seeds && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
-    PowerCuts(seed, true).run(40);
-    if (seed % 3 == 1) PowerCuts(seed, false).run(40);
+    test(seed);
   }
 }
 
+TEST(StoreCrash, APowerCutAtAnyStepLosesNothingSyncedAndChangesNoOtherBlock) {
+  forSeeds(4, [](uint64_t seed) {
+    PowerCuts(seed, true).run(40);
+    if (seed % 3 == 1) PowerCuts(seed, false).run(40);
+  });
+}
+
 TEST(StoreCrash, Y12AFailedFlushAtAnyStepLeavesNothingThatARebootTakes) {
-  const char* seeds = getenv("DFS_SIM_SEEDS");
-  for (uint64_t seed = 1; seed <= (seeds == nullptr ? 4 : std::stoul(seeds)) && !HasFailure();
-       ++seed) {
-    SCOPED_TRACE(seed);
-    PowerCuts(seed, true).run(30, PowerCuts::Fault::FAILED_FLUSH);
-  }
+  forSeeds(4, [](uint64_t seed) { PowerCuts(seed, true).run(30, PowerCuts::Fault::FAILED_FLUSH); });
+}
+
+TEST(StoreCrash, B11APowerCutBeforeOrDuringTheConversionLosesNothingSynced) {
+  forSeeds(2, [](uint64_t seed) { PowerCuts(seed, seed % 4 != 2, Format::LMDB).run(30); });
+}
+
+TEST(StoreCrash, B11AFailedFlushBeforeOrDuringTheConversionLeavesNothingThatARebootTakes) {
+  forSeeds(1, [](uint64_t seed) {
+    PowerCuts(seed, true, Format::LMDB).run(30, PowerCuts::Fault::FAILED_FLUSH);
+  });
+}
+
+TEST(StoreCrash, AFirstStartThatIsInterruptedAtAnyStepIsCompletedByTheNext) {
+  forSeeds(2, [](uint64_t seed) {
+    World w(seed, 128 << 20);
+    auto& disk = w.machine().disk;
+    auto start = [&]() {  // It takes the steps of StorageServer.
+      w.process = w.machine().process("/store");
+      if (w.sim.wait(readIdentity(w.process->env)) == nullptr)
+        w.sim.wait(writeIdentity(w.process->env, {{5, 6}, {}}));
+      w.open();
+      EXPECT_EQ(w.store->condition().format, kStoreFormat);
+      EXPECT_EQ(w.store->condition().lastDamage, "");
+      EXPECT_FALSE(w.store->condition().hasLostUpdates);
+    };
+    w.powerCut();
+    disk.putBack({});
+    std::vector<SimDisk::Copy> cuts;
+    disk.onStep([&]() {
+      cuts.push_back(disk.copy());
+      cuts.push_back(disk.copyAfterFailedFlush());
+    });
+    start();
+    disk.onStep(nullptr);
+    const std::string text(70 * kUnitBytes, 'x');
+    for (size_t i = 0; i < cuts.size() && !testing::Test::HasFailure(); ++i) {
+      SCOPED_TRACE(i);
+      EXPECT_TRUE(cuts[i].kvs.empty()) << "a new store has no LMDB";
+      w.powerCut();
+      disk.putBack(cuts[i]);
+      start();
+      ASSERT_EQ(w.apply(kBlock, 1, 0, text), Errno::OK);
+      ASSERT_EQ(w.sync(), Errno::OK);
+      w.powerCut();
+      start();
+      EXPECT_TRUE(w.all(kBlock) == text);
+      EXPECT_EQ(auditIndex(*w.store), "");
+    }
+  });
 }
 
 TEST(StoreCrash, R8AScrubFreesWhatACrashLeftInAnEmptyStoreThatIsConvertedAndStoppedAtOnce) {
@@ -282,8 +335,8 @@ TEST(StoreCrash, R8AScrubFreesWhatACrashLeftInAnEmptyStoreThatIsConvertedAndStop
   for (const auto& cut : cuts) {
     w.powerCut();
     disk.putBack(cut);
-    w.open();
-    w.convert();
+    w.upgrade();
+    w.awaitConversion();
     w.store->close().wait(w.sim.scope);
     w.kill();
     w.open();

@@ -31,10 +31,10 @@ class Recovery {
     if (!isLegacy()) loadDueUnits();
     if (isIndexOutdated()) {
       co_await noteLostUpdates("the block index is older than the intent log");
-    } else if (isLegacy()) {
-      meta_.sequence = co_await replayLegacyLogs(parts_, logs_, meta_.sequence);
-    } else {
+    } else if (!isLegacy()) {
       co_await replay();
+    } else if (!isNewTree()) {
+      meta_.sequence = co_await replayLegacyLogs(parts_, logs_, meta_.sequence);
     }
     logs_.clear();
     dueLogs_.clear();
@@ -62,7 +62,9 @@ class Recovery {
   }
 
  private:
+  // This also holds for a new index, which has no salt for its logs before the checkpoint.
   bool isLegacy() const { return meta_.format <= kSingleSlotFormat; }
+  bool isNewTree() const { return parts_.health.condition().isNew && parts_.index.hasTree(); }
   Task<void> loadIndex();
   Task<void> loadDeferredUnits();
   Task<void> loadLogs();
@@ -112,6 +114,7 @@ Task<void> Recovery::loadIndex() {
     co_return;
   }
   parts_.health.noteNew();
+  parts_.index.space.isClosed = true;  // No segment exists that a sweep could punch.
   KJ_REQUIRE(isEmpty,
              "the block index is empty, but there are blocks: the file index/data.mdb was lost or "
              "cut. This store is left as it is. Its data is on the other members of its chains: "
@@ -299,6 +302,8 @@ Task<void> Recovery::checkpoint() {
     meta_.redoLog = meta_.log;
     meta_.salt = parts_.env.random.next();
   }
+  // The first file of checksums is made while there are inodes, as Checkpointer makes the next.
+  if (isNewTree()) (void)co_await parts_.segments.allocate(firstSlot(kSumsKind), {});
   auto err = co_await parts_.segments.sync();
   KJ_REQUIRE(err == Errno::OK, "the store cannot be synced");
   if (parts_.index.hasTree()) co_await parts_.ballast.hold();  // it may have to lend

@@ -11,8 +11,8 @@ namespace {
 
 struct Overwritten : World {
   // kBlock is 1 MiB of 'o' in a checkpoint. Its beginning is then overwritten with 'N'.
-  Overwritten(uint64_t seed, uint32_t bytes) : World(seed), after(before) {
-    store->finalizeFormat();
+  Overwritten(uint64_t seed, uint32_t bytes, Format format = Format::TREE)
+      : World(seed, 512 << 20, format), after(before) {
     EXPECT_EQ(apply(kBlock, 1, 0, before), Errno::OK);
     store->close().wait(sim.scope);
     kill();
@@ -43,8 +43,8 @@ struct Overwritten : World {
 };
 
 TEST(Rollbacks, B3ASyncedOverwriteWithAFlippedBitStillCounts) {
-  for (uint64_t seed : {0, 1}) {
-    Overwritten w(seed, 512 << 10);
+  for (auto format : {Format::LMDB, Format::TREE}) {
+    Overwritten w(1, 512 << 10, format);
     w.syncAndCutPower();
     w.flipNewBytes("/segments/");
     w.open();
@@ -105,13 +105,13 @@ TEST(Rollbacks, B14ALostSectorOfTheLastRecordIsReported) {
 }
 
 TEST(Rollbacks, B14TheListOutlivesStartsAndTheConversionUntilItIsForgotten) {
-  Overwritten w(0, kUnitBytes);
+  Overwritten w(0, kUnitBytes, Format::LMDB);
   w.syncAndCutPower();
   w.flipNewBytes("/intents/");
   w.open();
   w.powerCut();
-  w.open();
-  w.convert();
+  w.upgrade();
+  w.awaitConversion();
   w.powerCut();
   w.open();
   EXPECT_TRUE(w.isNamed());
@@ -136,7 +136,7 @@ TEST(Rollbacks, B14AWriteThatNoSyncHasCoveredIsNotReported) {
 }
 
 TEST(Rollbacks, B14InTheLogOfAnOlderReleaseAnyUndoneWriteIsReported) {
-  Overwritten w(0, 512 << 10);
+  Overwritten w(0, 512 << 10, Format::LMDB);
   ASSERT_EQ(kj::downcast<block::DiskBlockStore>(*w.store).parts().log.sync().wait(w.sim.scope),
             Errno::OK);
   w.flipNewBytes("/segments/");

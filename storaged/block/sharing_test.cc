@@ -10,7 +10,6 @@ struct Image : World {
   // A block of 256 units, and copies of it.
   explicit Image(uint64_t capacity = 512 << 20, Format format = Format::TREE)
       : World(1, capacity, format) {
-    store->finalizeFormat();
     EXPECT_EQ(apply(id(1), 1, 0, texts[1] = std::string(1 << 20, 'a')), Errno::OK);
     EXPECT_EQ(sync(), Errno::OK);
   }
@@ -103,6 +102,7 @@ TEST(SharedUnits, ARescueReadsACopyWhoseBaseHasADamagedIndexEntry) {
   w.open(StoreUse::RESCUE);
   w.sim.pass(10'000);
   EXPECT_TRUE(w.all(Image::id(2)) == w.texts[2]);
+  EXPECT_EQ(w.store->condition().format, kIntentLogFormat) << "a rescue converts nothing";
 }
 
 TEST(SharedUnits, RepairedBlocksShareTheNewCopyOfABadUnit) {

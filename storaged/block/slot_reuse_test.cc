@@ -22,7 +22,6 @@ class Refills {
         random_(seed),
         blockBytes_(kSizes[(seed + (seed - 1) / 4) % kSizes.size()]) {
     w_.machine().disk.setPunches(false);
-    w_.store->finalizeFormat();
   }
 
   void run(uint32_t rounds) {
@@ -129,7 +128,6 @@ struct UnpunchedSegment : World {
 
   UnpunchedSegment() : World(1, kDiskBytes) {
     machine().disk.setPunches(false);
-    store->finalizeFormat();
     write(kBlocks);
   }
 

@@ -84,8 +84,7 @@ void Tidier::endScrub() {
 
 bool Tidier::isWorthRewriting(const BlockRecord& record) {
   const auto& slots = record.layout.slots;
-  if (slots.empty() || record.doubtful || !record.committed || !parts_.index.isFinalized())
-    return false;
+  if (slots.empty() || record.doubtful || !record.committed) return false;
   bool pinsFreedSpace = parts_.env.disk.freesWholeExtentsOnly() &&
                         kindOf(slots.begin()->first) != 0 &&
                         parts_.pool.isInThinSegment(slots.begin()->first);

@@ -69,12 +69,6 @@ Layout UnitAllocator::assign(Claim& claim, const BlockRecord& record, const Unit
   return places;
 }
 
-void UnitAllocator::ensureSlot(Claim& claim, BlockRecord& record) {
-  if (!record.layout.slots.empty() || index_.isFinalized()) return;
-  record.layout.slots[pool_.take(kindFor(record.length))] = {};
-  claim.add(record.layout);
-}
-
 UnitSet UnitAllocator::exclusive(const BlockRecord& record) {
   auto own = record.layout.units();
   for (auto& [slot, units] : record.layout.slots) {

@@ -38,8 +38,6 @@ class UnitAllocator {
 
   Layout assign(Claim& claim, const BlockRecord& record, const UnitSet& units);
   // Free places for these units, where possible in the slots that the block has.
-  void ensureSlot(Claim& claim, BlockRecord& record);
-  // A block of holes alone has a slot too, because older formats need one (B9).
   UnitSet exclusive(const BlockRecord& record);  // units that it may overwrite
   Layout reusable(const BlockRecord& record);
   // Places of its holes that it has just dropped. It may overwrite them too.

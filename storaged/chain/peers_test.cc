@@ -39,6 +39,7 @@ View viewOf(uint64_t version, std::string address) {
   View view;
   view.version = version;
   view.cluster = Uuid{7, 9};
+  view.format = kNameStoreFormat;
   NodeInfo node;
   node.id = NodeId(2);
   node.uuid = kStore;

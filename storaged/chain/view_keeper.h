@@ -55,8 +55,6 @@ class ViewKeeper {
 
   const View& view() const { return view_; }
   NodeId self() const { return self_; }
-  bool isFormatFinal() const { return supports(view_.format, Feature::SHARED_UNITS); }
-  // Units may be shared and preallocated: no older release will open this store again.
   bool mayServe() const;
   kj::Promise<void> changed() { return changed_.next(); }
   // The next installed view, or the end of a recovery.

@@ -15,6 +15,7 @@ class CallOrderTest : public testing::Test {
 
   CallOrderTest() {
     view.cluster = Uuid{7, 9};
+    view.format = kNameStoreFormat;
     keeper.registered(NodeId(3), view.cluster, 1);
     setEpoch(10);
   }

@@ -144,10 +144,6 @@ kj::Promise<Outcome<FragmentSummary>> FragmentClient::summary(To to, FragmentRef
           if (answer.getErr() != Errno::OK) return answer.getErr();
           if (answer.getUpTo() <= above.block.value) return Errno::IO;
           return FragmentSummary{fromWire(answer.getRanges()), BlockId(answer.getUpTo())};
-        },
-        [](kj::Exception&& e) -> Result {
-          if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
-          return Errno::NOT_SUP;
         });
   });
 }

@@ -27,7 +27,7 @@ class FragmentClient {
   kj::Promise<Outcome<Manifest>> manifest(To to, FragmentRef ref);
   kj::Promise<Outcome<FragmentPage>> list(To to, FragmentRef above, BlockId upTo);
   kj::Promise<Outcome<FragmentSummary>> summary(To to, FragmentRef above, BlockId upTo);
-  // NOT_SUP also if it runs an older release.
+  // It returns NOT_SUP while that store has no digests, which its conversion makes (B11).
   kj::Promise<Errno> confirm(To to, FragmentRef above, BlockId upTo, FragmentRanges ranges);
   kj::Promise<Errno> put(To to, FragmentLabel label, Bytes data,
                          FragmentRoom room = FragmentRoom::ANY);

@@ -137,9 +137,7 @@ Task<Errno> FragmentStore::put(FragmentLabel label, Bytes data, FragmentRoom roo
 
   if (room == FragmentRoom::ABOVE_FLOOR && !store_.keepsFloorWith(data.size()) && !find(ref))
     co_return Errno::NO_SPACE;
-  // An older head does not say that a new encoding, which comes unsealed, frees more than it takes.
-  bool freesSpace = room == FragmentRoom::BORROWED ||
-                    (room == FragmentRoom::ANY && label.sealedIn == 0 && manifest.code.data > 1);
+  bool freesSpace = room == FragmentRoom::BORROWED;
   InstallOptions options{label.encode(),
                          freesSpace ? store_.reserveBytes() / kLoanShareOfReserve : 0};
   auto opened = co_await store_.install(key, data.size(), options);

@@ -15,9 +15,10 @@ class FragmentStoreTest : public ColdFixture {
   }
 
   FragmentStore& fragments() { return head().fragments; }
-  Errno put(const Encoding& of, uint8_t position, uint64_t sealedIn = kUnsealed) {
+  Errno put(const Encoding& of, uint8_t position, uint64_t sealedIn = kUnsealed,
+            FragmentRoom room = FragmentRoom::ANY) {
     return wait(
-        fragments().put({of.manifest, position, sealedIn}, asBytes(of.fragments[position])));
+        fragments().put({of.manifest, position, sealedIn}, asBytes(of.fragments[position]), room));
   }
   Errno readError(FragmentRef ref) { return wait(fragments().read(ref, {0, kUnitBytes})).err(); }
   std::vector<FragmentState> everything() { return wait(fragments().listKeys({})).fragments; }
@@ -78,10 +79,11 @@ TEST_F(FragmentStoreTest, Z4OnlyAnEncodingThatFreesSpaceBorrowsFromTheReserve) {
   auto reserve = at(1).store->reserveBytes();
   leaveFree(1, reserve - reserve / 8);
   EXPECT_EQ(put(cold, 0, kSealed), Errno::NO_SPACE);
-  EXPECT_EQ(put(Encoding(kTag, {1, 1}), 0), Errno::NO_SPACE);
-  EXPECT_EQ(put(cold, 0), Errno::OK);
+  EXPECT_EQ(put(cold, 0), Errno::NO_SPACE);
+  EXPECT_EQ(put(cold, 0, kUnsealed, FragmentRoom::ABOVE_FLOOR), Errno::NO_SPACE);
+  EXPECT_EQ(put(cold, 0, kUnsealed, FragmentRoom::BORROWED), Errno::OK);
   leaveFree(1, reserve - reserve / 3);
-  EXPECT_EQ(put(cold, 1), Errno::NO_SPACE);
+  EXPECT_EQ(put(cold, 1, kUnsealed, FragmentRoom::BORROWED), Errno::NO_SPACE);
 }
 
 TEST_F(FragmentStoreTest, AListingCoversOnePositionWithinItsBounds) {

@@ -65,7 +65,6 @@ Task<ReplicaReply> BlockReceiver::apply(RequestContext sender, kj::Own<Payload> 
 }
 
 bool BlockReceiver::canApply(const Payload& payload) {
-  if (payload.needsFinalFormat() && !parts_.keeper.isFormatFinal()) return false;
   if (!payload.hasBase()) return true;
   auto base = parts_.bad.intactVersion(payload.base, payload.clearFrom);
   return base.orDefault(BlockVersion()) == payload.copiedAt;
@@ -99,7 +98,6 @@ Task<Outcome<UnitSet>> BlockReceiver::install(RequestContext sender, kj::Own<Ins
   if (refusal == Errno::OK) refusal = parts_.keeper.admitsReplica(sender, block.chain());
   if (refusal != Errno::OK) co_return refusal;
   if (isOutdated(block, piece->state.at)) co_return Errno::STALE;
-  if (!parts_.keeper.isFormatFinal()) piece->layout = {};
   if (piece->offset == 0) {
     if (piece->background && !parts_.store.keepsFloorWith(0) && parts_.store.find(block) == nullptr)
       co_return Errno::NO_SPACE;

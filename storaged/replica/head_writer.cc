@@ -101,7 +101,7 @@ Task<WriteAnswer> HeadWriter::writeOnce(RequestContext sender, kj::Own<Payload> 
   }
   bool isShort = !payload->hasBase() && length < payload->validEnd;
   if (isShort) refusal = co_await repair_.salvageLongest(block);
-  // Older clients do not always tell a new block from a missing one.
+  // A write that replaces all of its row has no validEnd, so a missing block need not be new.
   bool mayBeCold = length != 0 || isShort || (payload->clearFrom != 0 && !payload->hasBase());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
   auto replicated = mayBeCold ? checkReplicated(block) : WriteAnswer();
@@ -129,10 +129,6 @@ Task<WriteAnswer> HeadWriter::writeLocked(RequestContext sender, kj::Own<Payload
   // Checked again: the session or the epoch may have ended during the waits.
   auto refusal = parts_.keeper.admitsHead(sender, block.chain());
   if (refusal != Errno::OK) co_return WriteAnswer{refusal, 0};
-  // An older successor would need space for the whole block, which nobody has reserved.
-  if (!payload->isPlain() && !parts_.keeper.isFormatFinal() &&
-      !reservations_.hasHeadroom(block.chain(), sender.epoch))
-    co_return WriteAnswer::needs(WriteDetour::PLAIN_WRITES);
 
   WritePipeline::Update update(pipeline_, kj::addRef(*payload), next, before.at.epoch);
   if (write.lostEnd == 0) update.forwardEarly();
@@ -156,7 +152,6 @@ WriteAnswer HeadWriter::checkReplicated(BlockId block) {
 }
 
 bool HeadWriter::canApplyExtended(const Payload& payload) {
-  if (payload.needsFinalFormat() && !parts_.keeper.isFormatFinal()) return false;
   KJ_IF_MAYBE(stored, parts_.store.find(payload.block))
     return !payload.hasBase() && stored->length >= payload.validEnd;
   if (!payload.hasBase()) return payload.validEnd == 0 && payload.end() != 0;
@@ -184,9 +179,9 @@ Task<Errno> HeadWriter::repairAndApply(BlockWrite& write, const Payload& payload
 
 Task<WriteAnswer> HeadWriter::trim(RequestContext sender, BlockId block, BlockVersion expected,
                                    uint32_t length) {
-  // An ordinary update that rewrites the last unit with its own bytes and clears the rest, so
-  // members of any version replicate it, and a crash cannot tear it. It keeps the block's epoch and
-  // request, which go on describing the last write by a client (C6, H7).
+  // An ordinary update that rewrites the last unit with its own bytes and clears the rest, so a
+  // crash cannot tear it. It keeps the block's epoch and request, which go on describing the last
+  // write by a client (C6, H7).
   if (length == 0 || length % kUnitBytes != 0) co_return WriteAnswer{Errno::INVAL};
   auto lock = co_await parts_.locks.exclusive(block);
   auto err = parts_.keeper.admitsHead(sender, block.chain());

@@ -55,8 +55,8 @@ Task<Errno> LateComparison::compare(ChainId chain, uint64_t resumedIn) {
   if (!head) co_return Errno::AGAIN;
   // An interrupted pass may have handed over blocks that are equal now, but not durable yet.
   auto synced = co_await parts_.client.syncServing(chain, parts_.keeper.epochOf(chain));
-  if (synced == Errno::AGAIN) co_return synced;
-  Pass pass{chain, head, resumedIn, synced == Errno::OK};
+  if (synced != Errno::OK) co_return synced;
+  Pass pass{chain, head, resumedIn};
   auto ranges = co_await parts_.client.differences(head, chain, 0);
   if (!ranges.ok()) co_return ranges.err();
   for (auto range : *ranges) {
@@ -93,8 +93,7 @@ Task<Errno> LateComparison::comparePage(BlockPage ours, Pass pass) {
   bool hasHandedOver = false;
   for (auto block : *used) {
     auto err = Errno::REFUSED;
-    if (pass.mayHandOver && !served.contains(block))
-      err = co_await handOver(block, pass.head, epoch);
+    if (!served.contains(block)) err = co_await handOver(block, pass.head, epoch);
     hasHandedOver = hasHandedOver || err == Errno::OK;
     // A restored block is set aside too, since the disk that takes it has dropped it once already.
     // But it must not be moved there, or the resync would find no room to bring it back.

@@ -32,8 +32,7 @@ class LateComparison final {
   struct Pass {
     ChainId chain;
     NodeId head;
-    uint64_t resumedIn = 0;    // as Latecomer::epoch
-    bool mayHandOver = false;  // the serving members can be asked to sync
+    uint64_t resumedIn = 0;  // as Latecomer::epoch
   };
 
   void viewChanged();

@@ -96,11 +96,7 @@ Task<ReplicaReply> ReplicaClient::sendUpdate(NodeId to, kj::Own<Payload> payload
 kj::Promise<ReplicaReply> ReplicaClient::sendAlone(Update& update) {
   if (!update.payload->isPlain()) {
     return sendSmall({&update}).then(
-        [](std::vector<ReplicaReply>&& all) { return all.empty() ? kNoReply : all[0]; },
-        [](kj::Exception&& e) {
-          if (e.getType() != kj::Exception::Type::UNIMPLEMENTED) kj::throwFatalException(kj::mv(e));
-          return ReplicaReply{Errno::STALE, false};
-        });
+        [](std::vector<ReplicaReply>&& all) { return all.empty() ? kNoReply : all[0]; });
   }
   auto req = update.replica.applyRequest(
       capnp::MessageSize{copiedWords(update.payload->data.size()) + 600, 0});
@@ -184,7 +180,6 @@ Task<Errno> ReplicaClient::sendWhole(NodeId to, uint64_t epoch, BlockId block, U
       shared = fromBitmap(answer.getShared());
       layout.sharing = {{layout.sharing[0].other, {}, shared}};
     }
-    if (!answer.getAcceptsHoles()) filled.set();  // an older daemon gets the zeros too
   }
 }
 
@@ -195,7 +190,7 @@ Task<Errno> ReplicaClient::syncServing(ChainId chain, uint64_t epoch) {
     if (m.state != MemberState::SERVING) continue;
     auto err = co_await bounded<Errno>(m.node, 3 * kForwardTryMs, sendSync(m.node, epoch, chain),
                                        Errno::AGAIN);
-    if (err != Errno::OK) co_return err == Errno::NOT_SUP ? err : Errno::AGAIN;
+    if (err != Errno::OK) co_return Errno::AGAIN;
   }
   co_return Errno::OK;
 }
@@ -205,13 +200,8 @@ Task<Errno> ReplicaClient::sendSync(NodeId to, uint64_t epoch, ChainId chain) {
   auto request = service.syncChainRequest();
   keeper_.fillContext(request.initAt(), epoch);
   request.setChain(chain.value);
-  auto synced = request.send().then([](auto&& answer) { return answer.getErr(); },
-                                    [](kj::Exception&& e) {
-                                      if (e.getType() != kj::Exception::Type::UNIMPLEMENTED)
-                                        kj::throwFatalException(kj::mv(e));
-                                      return Errno::NOT_SUP;
-                                    });
-  co_return co_await kj::mv(synced);
+  auto answer = co_await request.send();
+  co_return answer.getErr();
 }
 
 kj::Promise<ReplicaReply> ReplicaClient::reserve(NodeId to, uint64_t epoch, BlockUpdate shape) {
@@ -222,13 +212,15 @@ Task<ReplicaReply> ReplicaClient::sendReserve(NodeId to, uint64_t epoch, BlockUp
   auto replica = co_await peers_.replica(to);
   auto req = replica.reserveRequest();
   keeper_.fillContext(req.initAt(), epoch);
-  auto first = shape.spans.empty() ? BlockSpan{0, 1} : shape.spans[0];  // an older daemon needs one
-  req.setBlock(shape.block.value);
-  req.setOffset(first.offset);
-  req.setBytes(first.bytes);
-  req.setClearFrom(shape.clearFrom);
   req.setBackground(shape.background);
-  if (!shape.isPlain()) shapeToWire(shape, req.initUpdate());
+  if (shape.isPlain()) {
+    req.setBlock(shape.block.value);
+    req.setOffset(shape.spans[0].offset);
+    req.setBytes(shape.spans[0].bytes);
+    req.setClearFrom(shape.clearFrom);
+  } else {
+    shapeToWire(shape, req.initUpdate());
+  }
   auto answer = co_await req.send();
   co_return ReplicaReply{answer.getErr(), answer.getRoomy()};
 }
@@ -261,9 +253,8 @@ Task<FetchedPiece> ReplicaClient::sendFetch(NodeId from, BlockId block, uint32_t
   piece.data = kj::heapArray<kj::byte>(data);
   piece.sums = kj::heapArrayFromIterable<uint64_t>(answer.getSums());
   for (auto sum : answer.getExpected()) piece.expected.push_back(sum);
-  if (keeper_.isFormatFinal())
-    piece.layout =
-        layoutFromWire(block, piece.state.length, answer.getSharing(), answer.getAllocated());
+  piece.layout =
+      layoutFromWire(block, piece.state.length, answer.getSharing(), answer.getAllocated());
   // A replica that is replaced keeps its sharing anyway, and must not get its bad units back.
   if (store_.find(block) != nullptr) piece.layout.sharing.clear();
   if (data.size() > bytes || piece.state.length > kBlockBytes ||
@@ -305,7 +296,7 @@ Task<Outcome<std::vector<BlockId>>> ReplicaClient::badAtAllServing(ChainId chain
 }
 
 Task<Outcome<BlockPage>> ReplicaClient::sendList(NodeId by, BlockId above) {
-  // Through StoreAdmin, as `dfs fsck` does: it requires no epoch, and older daemons have it.
+  // This goes through StoreAdmin, as `dfs fsck` does, because that requires no epoch.
   auto door = co_await peers_.door(by);
   auto req = door.adminRequest().send().getAdmin().blocksRequest();
   req.setAbove(above.value);
@@ -318,11 +309,7 @@ Task<Outcome<std::vector<IdRange>>> ReplicaClient::differences(NodeId other, Cha
                                                                uint64_t epoch) {
   return differingRanges(store_, chain, [this, other, epoch](BlockId first, uint8_t bits) {
     kj::Promise<Outcome<KnownDigests>> asked = askRangeDigests(other, epoch, first, bits);
-    auto orUnknown = asked.catch_([](kj::Exception&& e) -> Outcome<KnownDigests> {
-      if (mayRetry(e)) kj::throwFatalException(kj::mv(e));
-      return KnownDigests();  // an older daemon does not know the call, or denies it
-    });
-    return bounded(other, kFetchTryMs, kj::mv(orUnknown), Outcome<KnownDigests>(Errno::AGAIN));
+    return bounded(other, kFetchTryMs, kj::mv(asked), Outcome<KnownDigests>(Errno::AGAIN));
   });
 }
 

@@ -50,7 +50,7 @@ class ReplicaClient {
     bool isEarly;  // sent while it is applied here; it may be batched with others
   };
   kj::Promise<ReplicaReply> update(NodeId to, kj::Own<Payload> payload, Step step);
-  // NO_BLOCK, STALE: the successor needs the whole block, perhaps because it is of an older release.
+  // NO_BLOCK, STALE: the successor needs the whole block.
   // AGAIN after kForwardTryMs.
   kj::Promise<Errno> whole(NodeId to, uint64_t epoch, BlockId block, UnitSet lost,
                            SpaceClaim claim = SpaceClaim::URGENT);
@@ -70,7 +70,7 @@ class ReplicaClient {
   // Those of which the chain's serving members have only replicas that are known to be bad. Likewise.
   Task<Errno> syncServing(ChainId chain, uint64_t epoch);
   // All members that serve in that epoch make what they have durable. AGAIN: one does not answer,
-  // or the epoch is over. NOT_SUP: one is too old for the call.
+  // or the epoch is over.
 
   // The steps of a resync. They have no timeout, and throw if the connection is lost.
   Task<Outcome<BlockPage>> inventory(NodeId of, uint64_t epoch, ChainId chain, IdRange range);

@@ -38,7 +38,7 @@ Task<FetchedPiece> UnitRepair::pieceOf(NodeId node, BlockId block, uint32_t offs
   piece.state = store_.find(block).orDefault(StoredBlock());
   piece.expected = co_await store_.sums(block, offset / kUnitBytes, read->sums.size());
   if (store_.find(block).orDefault(StoredBlock()).at != piece.state.at) piece.err = Errno::AGAIN;
-  if (keeper_.isFormatFinal()) piece.layout.allocated = store_.allocated(block);
+  piece.layout.allocated = store_.allocated(block);
   piece.data = kj::mv(read->data);
   piece.sums = kj::mv(read->sums);
   co_return kj::mv(piece);
@@ -74,7 +74,6 @@ Task<Errno> UnitRepair::completeFrom(Image& image, NodeId node) {
     auto bytes = std::min(end * kUnitBytes, image.state.length) - offset;
     auto piece = co_await pieceOf(node, image.block, offset, bytes);
     if (piece.err == Errno::NO_BLOCK || isCold(image.block, piece.state)) break;
-    if (piece.err == Errno::CORRUPT) continue;  // an older daemon shows nothing of a bad replica
     if (piece.err != Errno::OK) co_return Errno::AGAIN;
     bool same =
         piece.state.at == image.state.at && piece.state.committed && piece.data.size() == bytes;

@@ -9,7 +9,7 @@ namespace {
 
 bool cannotBeRefused(const BlockUpdate& shape, bool isNew) {
   // Space is reserved along the chain, and what meets no old bytes meets no bad ones.
-  if (shape.needsFinalFormat() || shape.hole.bytes != 0) return false;
+  if (shape.hasBase() || shape.allocate.bytes != 0 || shape.hole.bytes != 0) return false;
   auto isWhole = [](BlockSpan s) {
     return s.offset % kUnitBytes == 0 && s.bytes % kUnitBytes == 0;
   };

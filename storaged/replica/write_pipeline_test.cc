@@ -66,6 +66,7 @@ class WritePipelineTest : public testing::Test {
 
   WritePipelineTest() {
     view.cluster = Uuid{7, 9};
+    view.format = kNameStoreFormat;
     view.sessions.insert(SessionId(100));
     view.nodes[kNext.node].addresses = {"next:1"};
     keeper.registered(kSelf.node, view.cluster, 1);

@@ -106,7 +106,7 @@ Task<void> installOne(AccessParts* parts, InstallContext context) {
   piece->layout =
       layoutFromWire(block, state.getLength(), params.getSharing(), params.getAllocated());
   auto shared = co_await parts->replication.receiver.install(sender, kj::mv(piece));
-  results.setAcceptsHoles(true);
+  results.setAcceptsHoles(true);  // Stores of release 0.12.0 read it.
   results.setErr(shared.err());
   if (!shared.ok()) co_return;
   if (shared->any()) results.setShared(toBitmap(*shared));

@@ -211,7 +211,7 @@ kj::Promise<void> Control::extents(ExtentsContext context) {
         list[i].setIsLost(parts_.cold.monitor.lostFrom(*manifest).has_value());
       }
       HoleMap holes(unitRange(0, unitsUpTo(stored.length)) & ~parts_.store.allocated(block));
-      list[i].setTellsHoles(true);
+      list[i].setTellsHoles(true);  // Name servers of release 0.12.0 read it.
       if (!holes.empty()) list[i].setHoles(holes.bytes());
     }
     return kj::READY_NOW;

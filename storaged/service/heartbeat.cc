@@ -8,6 +8,7 @@
 #include "storaged/service/known_members.h"
 
 #include <algorithm>
+#include <format>
 
 namespace dfs {
 namespace {
@@ -202,8 +203,15 @@ void Heartbeat::fill(schema::Registration::Report::Builder b) {
 
 Task<bool> Heartbeat::registerAnew() {
   auto door = co_await leader_->connected();
-  auto chains = co_await chainsOn(store_);
   auto registry = door.castAs<schema::NameDoor>().registryRequest().send().getRegistry();
+  if (awaitsUpgrade_) {
+    // Each registration would keep this store online in chains that it does not serve.
+    auto probed = co_await registry.viewRequest().send();
+    if (probed.getErr() != Errno::OK) leader_->disconnect();
+    if (probed.getErr() != Errno::OK || !acceptFormat(probed.getView().getFormat()))
+      co_return false;
+  }
+  auto chains = co_await chainsOn(store_);
   auto req = registry.registerRequest();
   auto node = req.initNode();
   toWire(announcement_.identity.store, node.initUuid());
@@ -230,7 +238,8 @@ Task<bool> Heartbeat::registerAnew() {
   req.setUntouched(announcement_.start.wasClean && keeper_.untouched() &&
                    store_.uncertain().empty());
   req.setVersion(kRegistryVersion);
-  req.setComparesLate(true);
+  req.setRelease(kRelease);
+  req.setComparesLate(true);  // Name servers of release 0.12.0 read it.
   toWire(heard_, req.initHeard());
   req.getHeard().setInGroup(leader_->knowsGroup());
   auto holds = req.initHolds(static_cast<uint32_t>(chains.size()));
@@ -294,6 +303,18 @@ Task<bool> Heartbeat::registerAnew() {
   co_return co_await fetchView(0);
 }
 
+bool Heartbeat::acceptFormat(uint32_t metadataFormat) {
+  bool wasWaiting = std::exchange(awaitsUpgrade_, metadataFormat < kServedFormatMin);
+  if (!awaitsUpgrade_) return true;
+  keeper_.loseRight();
+  lastError_ = std::format(
+      "the name servers are older than {}, or their upgrade to it was not finalized: upgrade them "
+      "first. This store waits until then",
+      kPreviousRelease);
+  if (!wasWaiting) KJ_LOG(WARNING, lastError_.c_str());
+  return false;
+}
+
 Task<bool> Heartbeat::fetchView(uint64_t known) {
   auto req = KJ_ASSERT_NONNULL(registry_).viewRequest();
   req.setKnown(known);
@@ -301,7 +322,7 @@ Task<bool> Heartbeat::fetchView(uint64_t known) {
   req.setNode(keeper_.self().value);
   req.setBase(keeper_.view().version);
   auto answer = co_await req.send();
-  if (answer.getErr() != Errno::OK) co_return false;
+  if (answer.getErr() != Errno::OK || !acceptFormat(answer.getView().getFormat())) co_return false;
   auto view = keeper_.view();
   update(view, answer.getView());
   noteView(env_, view);

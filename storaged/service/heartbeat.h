@@ -3,12 +3,14 @@
 // the name server or the connection says so.
 //
 // Thread: the loop's. Owner: Server. Invariants:
-//   1. The view is asked for only after this incarnation was registered (C4).
+//   1. A view is installed only if it was asked for after this incarnation was registered (C4).
 //   2. The right to serve is counted from when the answered beat was sent (C4).
 //   3. After the right has lapsed nothing extends it but a new registration and a view that was
 //      asked for after it (C3).
 //   4. viewSettled is told only when no update of a session that is dead in that view is uncommitted
 //      here, what sessions wrote before is synced, and recovery is over (C3).
+//   5. No view of a format below kServedFormatMin is installed. After one, the store neither beats
+//      nor registers until the leader shows a later format.
 
 #include "common/async/background_tasks.h"
 #include "common/async/retry.h"
@@ -74,6 +76,7 @@ class Heartbeat final {
   Task<void> beats();
   Task<bool> beat();
   Task<void> follow();
+  bool acceptFormat(uint32_t metadataFormat);  // If it returns false, lastError() says why.
   Task<bool> fetchView(uint64_t known);
   Task<void> settle();
   Task<void> remember();
@@ -103,6 +106,7 @@ class Heartbeat final {
   kj::Maybe<schema::Registration::Client> registration_;
   bool registered_ = false;
   bool isClone_ = false;
+  bool awaitsUpgrade_ = false;  // The last view had a format below kServedFormatMin.
   bool hadRight_ = false;
   uint64_t sequence_ = 0;
   uint64_t badTold_ = 0;  // the change of `bad_` up to which this registration has heard

@@ -9,7 +9,7 @@ namespace {
 
 constexpr const char* kMomentFile = "moment";
 constexpr uint64_t kMagic = 0x544e4d4f4d534644;
-constexpr size_t kNumbers = 8;  // older daemons read and write the first six
+constexpr size_t kNumbers = 8;  // The file of an older release has only the first six.
 
 struct Encoded {
   kj::byte bytes[kNumbers * 8];

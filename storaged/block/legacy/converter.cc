@@ -10,12 +10,6 @@ constexpr uint64_t kRoomRetryMs = 5'000;
 
 }  // namespace
 
-void Converter::allow() {
-  parts_.index.finalizeFormat();
-  isAllowed_ = true;
-  allowed_.wake();
-}
-
 Task<void> Converter::awaitRoom() {
   // It may use half of the reserve, since the old index is larger than the new one and its sums.
   while (goesOn() && !parts_.room.fits(kRoomForConversionBytes, UINT64_MAX))
@@ -23,7 +17,6 @@ Task<void> Converter::awaitRoom() {
 }
 
 Task<void> Converter::begin() {
-  while (!isAllowed_) co_await allowed_.next();
   while (goesOn() && !parts_.index.hasTree()) {
     co_await awaitRoom();
     auto err = co_await parts_.kv.createTree();

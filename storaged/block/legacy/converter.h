@@ -16,8 +16,6 @@ class Converter {
   KJ_DISALLOW_COPY(Converter);
 
   Task<void> run();  // REQUIRES: the free slots and the totals are known
-  void allow();
-  bool isAllowed() const { return isAllowed_; }
 
  private:
   bool goesOn() const { return !checkpointer_.isClosing() && !parts_.health.failed(); }
@@ -28,8 +26,6 @@ class Converter {
   StoreParts& parts_;
   Checkpointer& checkpointer_;
   BlockLocks& locks_;
-  bool isAllowed_ = false;
-  Signal allowed_;
 };
 
 }  // namespace dfs::block

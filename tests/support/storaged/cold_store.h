@@ -128,11 +128,7 @@ struct ColdStore final : BlockRepairer {
       world.wait(writeIdentity(env, {{1, 2}, {3, 4}}));
       world.wait(env.disk.syncDirectory(""));
     }
-    auto opened = world.wait(openBlockStore(env));
-    opened->finalizeFormat();
-    opened->convertFormat();
-    while (opened->condition().format != kStoreFormat) world.pass(100);
-    return opened;
+    return world.wait(openBlockStore(env));
   }
   kj::Promise<Repaired> repair(BlockId block) override {
     if (!isFragmentKey(block)) return units.repair(block);

@@ -31,7 +31,6 @@ struct MemoryBlocks {
   uint64_t applyMs = 0, reserveMs = 0;  // that each takes longer
   uint64_t syncs = 0;
   bool failed = false;
-  bool isFormatFinal = false;
 
   uint64_t used() const {
     uint64_t count = blocks.size();
@@ -69,7 +68,7 @@ class MemoryBlockStore final : public BlockStore {
       if (need && disk_->used() + kBlockBytes > disk_->capacity) return Errno::NO_SPACE;
       bool copies = write.base != BlockId();
       if (copies && find(write.base) == nullptr) return Errno::NO_BLOCK;
-      KJ_REQUIRE(!copies || (need && disk_->isFormatFinal));
+      KJ_REQUIRE(!copies || need);
       auto spans = write.spans;
       if (spans.empty() && write.data.size() != 0)
         spans.push_back({write.offset, static_cast<uint32_t>(write.data.size())});
@@ -136,9 +135,7 @@ class MemoryBlockStore final : public BlockStore {
   void endScrub() override {}
   StoreCondition condition() override { return {}; }
   kj::Promise<void> nextDamage() override { return kj::NEVER_DONE; }
-  void convertFormat() override {}
   uint64_t position(BlockId block) override { return block.value; }
-  void finalizeFormat() override { disk_->isFormatFinal = true; }
   kj::Promise<Errno> sync() override {
     std::set<BlockId> now;
     for (auto& b : disk_->blocks) now.insert(b.first);

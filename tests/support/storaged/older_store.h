@@ -11,16 +11,30 @@ struct OlderStore : World {
 
   OlderStore() : World(1, 512 << 20, Format::LMDB) {
     EXPECT_EQ(apply(kBlock, 1, 0, std::string(64 << 10, 'a')), Errno::OK);
-    stop();
+    closeInFormat3();
   }
-  void stop() {
+  void closeInFormat3() {
+    // REQUIRES: the store was opened with KEEP_LMDB, and each block lies in one slot of its own.
+    using namespace block;
+    auto blocks = store->list(BlockId(), UINT32_MAX);
     store->close().wait(sim.scope);
     store = nullptr;
+    keepsLmdb = false;
     auto index = process->env.disk.openKv("index").wait(sim.scope);
-    meta =
-        block::decodeMeta(KJ_ASSERT_NONNULL(index->get(block::kMetaTable, block::bytesOf("meta"))));
-    record = block::stringOf(KJ_ASSERT_NONNULL(
-        index->get(block::kRecordTable, block::bytesOf(block::recordKey(kBlock)))));
+    for (auto id : blocks) {
+      auto key = recordKey(id);
+      auto old = decodeRecord(KJ_ASSERT_NONNULL(index->get(kRecordTable, bytesOf(key))));
+      KJ_REQUIRE(old.layout.slots.size() == 1 && !old.shared && !old.preallocated);
+      old.exact = false;
+      auto bytes = encode(old);
+      index->put(kRecordTable, bytesOf(key), bytesOf(bytes));
+      if (id == kBlock) record = bytes;
+    }
+    meta = decodeMeta(KJ_ASSERT_NONNULL(index->get(kMetaTable, bytesOf("meta"))));
+    auto shortMeta = Encoder().put(meta.log).put(meta.sequence).put(kSingleSlotFormat).finish();
+    index->put(kMetaTable, bytesOf("meta"), bytesOf(shortMeta));
+    for (const auto* key : {"usage", "rollbacks"}) index->erase(kMetaTable, bytesOf(key));
+    ASSERT_EQ(index->commit().wait(sim.scope), Errno::OK);
   }
   void addIntent(uint32_t kind, const std::string& firstUnit) {
     block::Encoder body;
@@ -30,10 +44,13 @@ struct OlderStore : World {
     log += block::frame(body.finish() + (kind == kBytes ? firstUnit : ""),
                         block::legacyLogKey(meta.log));
   }
-  void crashWith(const std::string& inPlace) {
+  void cutPowerWith(const std::string& inPlace) {
     put(block::IntentLog::nameOf(meta.log), log);
     put("segments/64k-000000", inPlace);
     powerCut();
+  }
+  void crashWith(const std::string& inPlace) {
+    cutPowerWith(inPlace);
     open();
   }
   void put(kj::StringPtr name, const std::string& text) {

@@ -30,6 +30,7 @@ struct FakeNames {
   View view;
   Signal changed;
   std::map<std::string, NodeId> ids;
+  std::vector<uint32_t> registeredReleases;  // Each registration adds one.
   std::map<NodeId, uint64_t> settled;
   std::map<NodeId, uint64_t> askedEpoch;
   std::map<NodeId, std::map<uint64_t, bool>> bad;  // blocks, and whether they are lost
@@ -77,6 +78,7 @@ class FakeRegistry final : public schema::Registry::Server {
   kj::Promise<void> register_(RegisterContext context) override {
     auto node = fromWire(context.getParams().getNode());
     node.since = context.getParams().getSince();
+    names_.registeredReleases.push_back(context.getParams().getRelease());
     auto& id = names_.ids[node.name];
     if (!id) id = NodeId(names_.ids.size());
     node.id = id;

@@ -18,23 +18,37 @@
 
 namespace dfs::store_test {
 
-enum class Format { BY_SEED, LMDB, TREE };  // odd seeds have the tree
+enum class Format { LMDB, TREE };  // These are the store formats 4 and 5.
+
+inline void writeOlderIdentity(SimWorld& sim, Env& env, StoreIdentity identity) {
+  // Beside an index without the tree's files, the identity gets the version of formats 1 to 4.
+  ASSERT_EQ(sim.wait(env.disk.makeDirectory("index")), Errno::OK);
+  sim.wait(writeIdentity(env, identity));
+}
 
 struct World {
   // One store on one simulated machine, opened and ended in every way.
-  explicit World(uint64_t seed, uint64_t capacity = uint64_t(1) << 29,
-                 Format format = Format::BY_SEED)
-      : sim(seed) {
+  explicit World(uint64_t seed, uint64_t capacity = uint64_t(1) << 29, Format format = Format::TREE)
+      : sim(seed), keepsLmdb(format == Format::LMDB) {
+    const StoreIdentity identity{{1, 2}, {3, 4}};
     machine().disk.setCapacity(capacity);
     process = machine().process("/store");
-    writeIdentity(process->env, {{1, 2}, {3, 4}}).wait(sim.scope);
+    if (keepsLmdb) {
+      writeOlderIdentity(sim, process->env, identity);
+    } else {
+      writeIdentity(process->env, identity).wait(sim.scope);
+    }
     process->env.disk.syncDirectory("").wait(sim.scope);
     open();
-    if (format == Format::TREE || (format == Format::BY_SEED && seed % 2 == 1)) convert();
+    EXPECT_EQ(store->condition().format, keepsLmdb ? kIntentLogFormat : kStoreFormat);
   }
 
-  void convert() {
-    store->convertFormat();
+  void upgrade() {  // The store restarts as a daemon would, and begins to convert.
+    keepsLmdb = false;
+    kill();
+    open();
+  }
+  void awaitConversion() {
     while (store->condition().format != kStoreFormat) sim.pass(100);
     sim.pass(100);
   }
@@ -44,7 +58,8 @@ struct World {
   }
 
   SimMachine& machine() { return sim.machine("m"); }
-  void open(StoreUse use = StoreUse::SERVICE) {
+  void open() { open(keepsLmdb ? StoreUse::KEEP_LMDB : StoreUse::SERVICE); }
+  void open(StoreUse use) {
     if (process.get() == nullptr) process = machine().process("/store");
     store = openBlockStore(process->env, use).wait(sim.scope);
   }
@@ -106,6 +121,7 @@ struct World {
   }
 
   SimWorld sim;
+  bool keepsLmdb;  // While it is set, open() stands in for a release that writes format 4.
   kj::Own<SimProcess> process;
   kj::Own<BlockStore> store;
 };
