@@ -1,6 +1,6 @@
 #include "nameserver/door.h"
 
-#include "common/async/retry.h"
+#include "common/async/waiting.h"
 #include "nameserver/cluster/registry_service.h"
 #include "nameserver/security_servers.h"
 
@@ -142,7 +142,7 @@ class GroupServer final : public schema::Group::Server {
   kj::Own<OpenWatches> watches_;
 };
 
-// --- without a leader: programs try another address when they hear NOT_LEADER ---
+// --- on a member that does not serve: programs try another address when they hear NOT_LEADER ---
 
 class LeaderlessNames final : public schema::NameServer::Server {
  public:
@@ -173,7 +173,7 @@ class LeaderlessAdmin final : public schema::Admin::Server {
     constexpr uint16_t kStatusMethod = 0;
     if (methodId != kStatusMethod) {
       kj::throwFatalException(
-          KJ_EXCEPTION(DISCONNECTED, "no name server leads; `dfs status` says why"));
+          KJ_EXCEPTION(DISCONNECTED, "this name server does not lead; `dfs status` says who does"));
     }
     return schema::Admin::Server::dispatchCall(interfaceId, methodId, context);
   }
@@ -258,6 +258,11 @@ class Door final : public schema::NameDoor::Server {
   kj::Promise<void> group(GroupContext context) override {
     context.getResults().setGroup(kj::heap<GroupServer>(*doors_, caller_, kj::addRef(*watches_)));
     return kj::READY_NOW;
+  }
+  kj::Promise<void> obsoleteRelayed(ObsoleteRelayedContext) override {
+    // A member of release 0.12.0 relays the callers that reach it just after it has stopped leading.
+    // They try again after DISCONNECTED, but would give up after UNIMPLEMENTED.
+    return KJ_EXCEPTION(DISCONNECTED, "another name server leads; try again");
   }
   kj::Promise<void> security(SecurityContext context) override {
     context.getResults().setSecurity(newSecurityServer(*doors_, caller_));

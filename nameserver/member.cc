@@ -275,8 +275,14 @@ Task<void> Member::raiseOldFormat() {
   // The entry follows all older ones on every member, so each applies those as their format did. A
   // member that cannot read the new format stops, so the others must be able to commit without it.
   constexpr uint64_t kLookAgainMs = 100;
-  while (!hasQuorumThatReads(facts(), kServedFormatMin))
+  constexpr uint64_t kWarnAfterMs = 3'000;
+  for (uint64_t ms = 0; !hasQuorumThatReads(facts(), kServedFormatMin); ms += kLookAgainMs) {
+    if (ms == kWarnAfterMs) {
+      KJ_LOG(WARNING, "requests wait until a majority of the name servers is upgraded",
+             kPreviousRelease);
+    }
     co_await env_.clock.timer().afterDelay(kLookAgainMs * kj::MILLISECONDS);
+  }
   auto err = co_await raiseFormat(kServedFormatMin);
   KJ_REQUIRE(err == Errno::OK, "the metadata format cannot be raised", nameOf(err));
   KJ_LOG(WARNING, "the metadata has a new format, which older name servers refuse",
@@ -383,9 +389,13 @@ std::string Member::statusJson() {
   KJ_IF_MAYBE(cluster, queries_.cluster()) condition.cluster = cluster->uuid;
   if (follower_.get() != nullptr) condition.refusal = follower_->refusal();
   condition.hasRival = hasRival_;
-  condition.awaitsUpgrades = replicator_->leading() && facts().format < kServedFormatMin &&
-                             !hasQuorumThatReads(facts(), kServedFormatMin);
-  return toJson(followerStatus(env_.clock, facts(), condition));
+  auto group = facts();
+  // While nobody serves, `dfs status` may ask any member, so the followers report this too.
+  if (condition.cluster && group.format < kServedFormatMin) {
+    condition.awaitsUpgrades =
+        replicator_->leading() ? !hasQuorumThatReads(group, kServedFormatMin) : condition.caughtUp;
+  }
+  return toJson(followerStatus(env_.clock, group, condition));
 }
 
 std::string Member::metrics() {

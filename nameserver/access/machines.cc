@@ -288,8 +288,7 @@ Task<SecurityReply> Machines::rename(RpcCaller caller, std::string name) {
   }
   auto changes = AccessChanges().enroll(machine->invitation, caller.machine, name);
   auto err = co_await commit(kj::mv(changes));
-  if (queries_.access().machine(caller.machine)->name == name)  // from format 8 on
-    audit(caller.text() + " is now called " + name);
+  if (err == Errno::OK) audit(caller.text() + " is now called " + name);
   co_return SecurityReply{err};
 }
 

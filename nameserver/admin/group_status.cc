@@ -82,8 +82,11 @@ std::vector<HealthSentence> ownHealth(uint64_t nowMs, const GroupFacts& facts,
   }
   if (condition.awaitsUpgrades) {
     return {{true, "GROUP_TOO_OLD",
-             std::format("a majority of the name servers must run {} or later", kPreviousRelease),
-             "requests wait", "the leader raises the metadata format once they do",
+             std::format("the metadata still has format {}, because other name servers are older",
+                         facts.format),
+             "requests wait",
+             std::format("a leader of this version raises it once a majority runs {} or later",
+                         kPreviousRelease),
              "install the new version on the other name servers, and restart them", sinceMs}};
   }
   if (condition.mustRecover && condition.hasRival) {

@@ -29,10 +29,10 @@ struct MemberCondition {
   bool diverged = false;     // as in Pong
   std::string refusal = {};  // Follower::refusal()
   bool hasRival = false;     // why it must recover: there are two groups (N10)
-  bool awaitsUpgrades = false;  // It leads, but too few voters read kServedFormatMin.
+  bool awaitsUpgrades = false;  // Older members keep the metadata below kServedFormatMin.
 };
 status::Cluster followerStatus(Clock& clock, const GroupFacts& facts,
                                const MemberCondition& condition);
-// Its own view: NO_QUORUM, NOT_A_MEMBER, GROUP_MUST_RECOVER, NAMESERVER_RESYNCING.
+// Its own view: NO_QUORUM, NOT_A_MEMBER, GROUP_TOO_OLD, GROUP_MUST_RECOVER, NAMESERVER_RESYNCING.
 
 }  // namespace dfs

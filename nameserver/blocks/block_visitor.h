@@ -17,7 +17,7 @@ struct ScannedBlock {
   };
   BlockId id;
   std::vector<Use> uses = {};             // at least one; more may be on the neighbouring pages
-  std::optional<StoredExtent> head = {};  // none: it runs a release that does not tell
+  StoredExtent head = {};                 // The chain's head has reported this.
 };
 
 struct ScanPage {

@@ -90,8 +90,7 @@ Task<std::vector<ColdSelector::Candidate>> ColdSelector::gather(const ScanPage& 
     for (auto& use : block.uses) {
       if (order(use) <= order(pass.last)) continue;
       pass.last = use;
-      if (all.empty() || all.back().stored.block != block.id)
-        all.push_back({block.head.value_or(StoredExtent{.block = block.id, .length = use.end})});
+      if (all.empty() || all.back().stored.block != block.id) all.push_back({block.head});
       if (slices_.exhausts(1)) co_await slices_.pause();
       if (auto store = queries_.store(); meta::liveEnd(store, use) == 0) continue;
       if (!walks.files.contains(use.ino)) {

@@ -68,8 +68,8 @@ Task<void> DamageAudit::check(const ScanPage& page) {
   for (auto& block : page.blocks) {
     bool mayBeLost =
         result.reported.unlistedBlocks != 0 || result.reported.blocks.contains(block.id);
-    bool isWhole = block.head && !block.head->isLost && !mayBeLost;
-    uint32_t intact = isWhole ? block.head->length : 0;
+    bool isWhole = !block.head.isLost && !mayBeLost;
+    uint32_t intact = isWhole ? block.head.length : 0;
     for (auto& use : block.uses) {
       if (use.end > intact) suspects.push_back({use});
     }

@@ -38,9 +38,9 @@ Task<PageReader::Result> PageReader::read(Request request) {
   ids.reserve(blocks.size());
   for (auto& block : blocks) ids.push_back(block.id);
   auto extents = co_await askExtents(env_, cluster_, request.replicas[0], kj::mv(ids));
-  if (extents.err() == Errno::AGAIN)
+  if (!extents.ok())
     kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the head of a chain does not answer"));
-  for (size_t i = 0; extents.ok() && i < blocks.size(); ++i) blocks[i].head = kj::mv((*extents)[i]);
+  for (size_t i = 0; i < blocks.size(); ++i) blocks[i].head = kj::mv((*extents)[i]);
   co_return kj::mv(result);
 }
 

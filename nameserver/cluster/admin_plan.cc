@@ -420,7 +420,7 @@ AdminPlan planUseOfClasses(const AdminCommand& command, const View& view, const 
   if (pools.settings().usesClasses) return {{Errno::OK, "the cluster uses classes already"}};
   for (auto& [id, node] : view.nodes) {
     if (node.storageClass != StorageClass::ANY || command.force) continue;
-    return {{Errno::BUSY, "the class of " + node.name + " is not known: upgrade and start it, or " +
+    return {{Errno::BUSY, "the class of " + node.name + " is not known: start it, or " +
                               "run `dfs node class " + node.name + " ssd` (or hdd)"}};
   }
   auto then = pools.withClasses();

@@ -236,8 +236,11 @@ ChainReports ChainController::reportsFor(const ChainInfo& chain, const StoreSumm
       bool sinceChanged = pending.node.since != node->since;
       bool restarted = pending.node.incarnation != node->incarnation || sinceChanged;
       if (restarted) {
-        report = {Presence::RESTARTED,       sinceChanged,           false,
-                  !pending.disk.saw.empty(), pending.disk.untouched, pending.node.incarnation};
+        report = {.presence = Presence::RESTARTED,
+                  .sinceChanged = sinceChanged,
+                  .canCompare = true,
+                  .untouched = pending.disk.untouched,
+                  .incarnation = pending.node.incarnation};
       }
       if (!restarted && !pending.disk.forgotten.empty())
         report.presence = Presence::UNKNOWN;  // whatever it was: it is waited for

@@ -1,8 +1,6 @@
 #include "nameserver/cluster/store_admission.h"
 
-#include "common/cluster/versions.h"
 #include "nameserver/cluster/admin_plan.h"
-#include "nameserver/cluster/stripes/stripe_condition.h"
 
 namespace dfs {
 namespace {

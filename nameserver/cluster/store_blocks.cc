@@ -37,7 +37,7 @@ Task<Outcome<StoredExtents>> askExtents(Env& env, StoreAccess& cluster, ChainRep
   extents.reserve(blocks.size());
   for (auto one : told) {
     extents.push_back({blocks[extents.size()], one.getEpoch(), one.getVersion(), one.getLength()});
-    extents.back().holes = HoleMap::decode(one.getHoles());
+    if (one.getLength() != 0) extents.back().holes = HoleMap::decode(one.getHoles());
     extents.back().code = fromWire(one.getCode());
     extents.back().isLost = one.getIsLost();
   }

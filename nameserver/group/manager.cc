@@ -172,7 +172,7 @@ Task<GroupAnswer> GroupManager::finalizeNow(bool planOnly) {
                                            " is unreachable, so its version is not known; "
                                            "start it, or remove it with `dfs group remove`"};
   }
-  auto format = std::min(commonFormat(facts), kNameStoreFormat);
+  auto format = upgradeFormat(facts);
   auto number = std::to_string(format);
   if (format == facts.format) {
     co_return GroupAnswer{Errno::OK,

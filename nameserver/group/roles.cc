@@ -160,6 +160,10 @@ uint32_t commonFormat(const GroupFacts& facts) {
   return std::max(common, facts.format);
 }
 
+uint32_t upgradeFormat(const GroupFacts& facts) {
+  return std::min(commonFormat(facts), kNameStoreFormat);
+}
+
 bool hasQuorumThatReads(const GroupFacts& facts, uint32_t format) {
   auto reads = [&](const MemberInfo& member) {
     auto& progress = facts.of(member);

@@ -46,6 +46,7 @@ GroupAnswer mayRemove(const GroupFacts& facts, MemberId member);
 
 int failuresTolerated(const GroupFacts& facts);  // further ones; negative: there is no quorum
 uint32_t commonFormat(const GroupFacts& facts);  // the highest that all are known to read
+uint32_t upgradeFormat(const GroupFacts& facts);  // `dfs upgrade finalize` would raise it to this.
 bool hasQuorumThatReads(const GroupFacts& facts, uint32_t format);
 
 }  // namespace dfs

@@ -106,7 +106,7 @@ bool isRelocation(Store& store, schema::Publish::Reader r) {
 HoleMap publishedHoles(Store& store, const Inode& file, schema::Publish::Reader publish,
                        schema::Row::Reader row) {
   if (!publish.getTellsHoles() || isRelocation(store, publish)) {
-    // An older mount has reserved only for what lies past the old end, and a relocation for nothing.
+    // A commit in an old log has reserved only for what lies past the old end, and a relocation for nothing.
     auto old = store.row(file.ino, row.getIndex()).orDefault({});
     return deadRow(store, file, row.getIndex(), old) ? HoleMap() : old.holes.below(row.getEnd());
   }
@@ -116,7 +116,7 @@ HoleMap publishedHoles(Store& store, const Inode& file, schema::Publish::Reader 
 
 void setWriteTimes(Inode& file, Time written, const Time& now) {
   // The time of the last write is what the client has been showing since then (O4): told again with
-  // more rows it does not move. An older client stamps by its own clock, and the cluster's may have been wrong then.
+  // more rows it does not move. Old logs have the times of clients' clocks, and the cluster's may have been wrong too.
   if (farAhead(written, now)) written = now;
   if (file.mtimeSet) {
     file.mtime = written;

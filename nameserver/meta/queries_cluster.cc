@@ -1,7 +1,6 @@
 // Questions about the view, sessions and blocks.
 
 #include "nameserver/meta/access.h"
-#include "nameserver/meta/features.h"
 #include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/store.h"

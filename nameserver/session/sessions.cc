@@ -67,7 +67,7 @@ Sessions::Sessions(Env& env, Queries& queries, Replicator& replicator, ChangeLog
       reaper_(env, queries, replicator, cluster, stamper_, table_, grace_, pins_, leases_),
       freeSpace_(env, queries, replicator, cluster, grace_, quotas_, tails_, reaper_, oldData_),
       lifecycle_(clock_, queries, replicator, cluster, stamper_, table_, leases_, caches_),
-      recovery_(clock_, queries, replicator, table_, grace_, pins_, leases_, locks_),
+      recovery_(queries, replicator, table_, grace_, pins_, leases_, locks_),
       storage_(clock_, queries, replicator, cluster, stamper_, table_, grace_, leases_),
       grants_(queries, stamper_, table_, leases_, caches_, barrier_, quotaAdmission_),
       writerReports_(clock_, stamper_, table_, leases_),

@@ -1,7 +1,6 @@
 #include "nameserver/meta/snapshots/directory_settings.h"
 
 #include "common/base/limits.h"
-#include "nameserver/meta/features.h"
 #include "nameserver/meta/history/enforced_rules.h"
 #include "nameserver/meta/policy_records.h"
 #include "nameserver/meta/quotas/quota_records.h"
@@ -56,12 +55,10 @@ void dropOldestSettings(Store& store) {
 
 }  // namespace
 
-std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory) {
+DirectorySettings settingsOf(Store& store, InodeId directory) {
   KJ_IF_MAYBE(inode, store.inode(directory)) {
     if (inode->nlink > 0) return currentSettings(store, directory);
   }
-  if (KJ_ASSERT_NONNULL(store.cluster()).raisedFormat == firstFormatWith(Feature::SNAPSHOTS))
-    return std::nullopt;
   KJ_IF_MAYBE(value, store.get(Table::SNAPSHOT, key(SnapshotKey::SETTINGS, directory.value))) {
     Reader r(*value, kSettingsWithColdRule);
     r.time();

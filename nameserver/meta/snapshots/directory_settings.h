@@ -21,8 +21,8 @@ struct DirectorySettings {
   ColdRule cold = {};  // of that policy
 };
 
-std::optional<DirectorySettings> settingsOf(Store& store, InodeId directory);
-// Its current ones, or its last. None: it was removed, and the format keeps nothing.
+DirectorySettings settingsOf(Store& store, InodeId directory);
+// Returns its current ones, or the last ones of a directory that was removed.
 
 std::vector<InodeId> directoriesWithSettings(Store& store, InodeId after, size_t max);
 // Those with a quota, a schedule, a retention rule or a policy, in order. Some may have been removed.

@@ -1,5 +1,7 @@
 #include "nameserver/session/base/client_load.h"
 
+#include <utility>
+
 namespace dfs {
 namespace {
 
@@ -16,8 +18,8 @@ void SessionLoad::renewed(uint64_t nowMs, std::optional<LoadReport> report) {
     report_ = std::move(report);
     reportMs_ = nowMs;
   }
-  if (renewals_ != 0 && nowMs < windowBeganMs_ + kLoadWindowMsMin) return;
-  if (renewals_++ != 0)
+  if (hasRenewed_ && nowMs < windowBeganMs_ + kLoadWindowMsMin) return;
+  if (std::exchange(hasRenewed_, true))
     callsPerSec_ = perSecond(calls_ - callsBeforeWindow_, nowMs - windowBeganMs_);
   windowBeganMs_ = nowMs;
   callsBeforeWindow_ = calls_;

@@ -22,7 +22,7 @@ class SessionLoad {
 
  private:
   uint64_t calls_ = 0;
-  uint64_t renewals_ = 0;
+  bool hasRenewed_ = false;
   uint64_t windowBeganMs_ = 0, callsBeforeWindow_ = 0;
   double callsPerSec_ = 0;
   std::optional<LoadReport> report_;

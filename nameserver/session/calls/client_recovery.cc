@@ -6,11 +6,10 @@
 
 namespace dfs {
 
-ClientRecovery::ClientRecovery(Clock& clock, Queries& queries, Replicator& replicator,
-                               SessionTable& sessions, GracePeriod& grace, OrphanPins& pins,
-                               LeaseService& leases, LockService& locks)
-    : clock_(clock),
-      queries_(queries),
+ClientRecovery::ClientRecovery(Queries& queries, Replicator& replicator, SessionTable& sessions,
+                               GracePeriod& grace, OrphanPins& pins, LeaseService& leases,
+                               LockService& locks)
+    : queries_(queries),
       replicator_(replicator),
       sessions_(sessions),
       grace_(grace),
@@ -86,7 +85,7 @@ Task<Errno> ClientRecovery::lastUse(CallOrigin caller, Rpc::LastUseParams::Reade
                                     Rpc::LastUseResults::Builder results) {
   co_await grace_.admit(caller);
   co_await replicator_.confirm();
-  sessions_.current(caller);
+  sessions_.current(caller);  // This throws if the attach was replaced meanwhile.
   std::set<SessionId> predecessors;
   for (auto id : params.getSessions()) predecessors.insert(SessionId(id));
 

@@ -15,7 +15,7 @@ class ClientRecovery final : private SessionObserver {
  public:
   using Rpc = schema::Session;
 
-  ClientRecovery(Clock& clock, Queries& queries, Replicator& replicator, SessionTable& sessions,
+  ClientRecovery(Queries& queries, Replicator& replicator, SessionTable& sessions,
                  GracePeriod& grace, OrphanPins& pins, LeaseService& leases, LockService& locks);
   KJ_DISALLOW_COPY(ClientRecovery);
 
@@ -40,7 +40,6 @@ class ClientRecovery final : private SessionObserver {
   Errno finish(LiveSession& session);
   bool hasLockPassed(SessionId id, InodeId ino, const std::set<SessionId>& predecessors);
 
-  Clock& clock_;
   Queries& queries_;
   Replicator& replicator_;
   SessionTable& sessions_;

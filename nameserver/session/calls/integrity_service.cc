@@ -79,7 +79,6 @@ Task<IntegrityService::ChainFindings> IntegrityService::askChain(ChainId id, Row
     std::vector<BlockId> blocks;
     for (auto& one : rows) blocks.push_back(one.row.block);
     auto intact = co_await askIntactBytes(env_, cluster_, replica.node, kj::mv(blocks));
-    if (intact.err() == Errno::NOT_SUP) rows.clear();
     allAnswered = allAnswered && intact.ok();
     Rows left;
     for (size_t i = 0; i < rows.size(); ++i) {

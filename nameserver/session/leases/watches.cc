@@ -179,11 +179,7 @@ kj::Own<Watches::Change> Watches::begin(std::vector<Touched> what, SessionId by,
     changing_[one.ino.value] += 1;
     if (one.name.empty()) addRecordsFor(one.ino);
   }
-  return invalidate(kj::heap<Change>(*this, kj::mv(what)), by, forgot);
-}
-
-kj::Own<Watches::Change> Watches::invalidate(kj::Own<Change> change, SessionId by,
-                                             const std::vector<InodeId>& forgot) {
+  auto change = kj::heap<Change>(*this, kj::mv(what));
   auto own = find(by);
   if (own != nullptr) change->count_ = ++own->count;
   std::map<SessionId, Drop> concerned;

@@ -5,8 +5,8 @@
 // Thread: the loop's. Owner: ClientCaches. Begins empty with each term: nothing changes before every client has attached again or can answer
 // nothing from memory any more (S5), and who attaches has forgotten all.
 // Invariants:
-//   1. While a Change of an inode lives nobody may keep what he is told of it, except, if only access times change, their sender and those to whom
-//      they are announced afterwards (M11).
+//   1. While a Change of an inode exists, no client may cache what it is told of that inode. A change of access times is the exception,
+//      because they are announced afterwards (M11).
 //   2. Who does not answer is waited for no longer than he may answer from memory: kMemoryMs after his last renewal.
 //   3. A file that is watched through its directory gets records of its own when a Change of it begins, so before it can move (M8).
 
@@ -88,8 +88,8 @@ class Watches final {
 
   bool overtaken(SessionId id, uint64_t remembers);
   // By a later attach of the same client.
-  void attached(SessionId id, uint64_t remembers,
-                size_t cachedMax = 0);  // As in NameServer.attach.
+  void attached(SessionId id, uint64_t remembers, size_t cachedMax = 0);
+  // The parameters are those of NameServer.attach.
   void renewed(SessionId id);
   void ended(SessionId id, bool clean);  // clean: it answers nothing any more
   void died(SessionId id);
@@ -137,8 +137,6 @@ class Watches final {
   void add(SessionId id, Watcher& watcher, InodeId ino);
   void addRecordsFor(InodeId file);  // invariant 3
   void dropEverything(SessionId id, Watcher& watcher);
-  kj::Own<Change> invalidate(kj::Own<Change> change, SessionId by,
-                             const std::vector<InodeId>& forgot);
   void announce(const std::vector<AccessTime>& times, SessionId by);
   Task<void> drop(SessionId id, Drop what);
   Task<void> evictOldest(SessionId id);
@@ -153,8 +151,8 @@ class Watches final {
   uint64_t uses_ = 0;
   std::map<SessionId, kj::Own<Watcher>> watchers_;
   std::unordered_map<uint64_t, std::vector<SessionId>> told_;  // by inode
-  std::unordered_map<uint64_t, uint32_t>
-      changing_;  // Counts the Changes of each inode, except those of access times.
+  // This counts the Changes of each inode, except those of access times.
+  std::unordered_map<uint64_t, uint32_t> changing_;
   BackgroundTasks tasks_{"invalidating a client's cache failed"};
 };
 

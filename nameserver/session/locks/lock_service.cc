@@ -73,6 +73,7 @@ LockService::LockService(Clock& clock, Queries& queries, Replicator& replicator,
   sessions.observe(*this);
   holders.addSource(*this);
   for (auto& holder : holders.inherited()) {
+    // Old metadata may have marks on inode 0. Nobody holds them, so Holders removes them.
     if (holder.lock && holder.ino) presumed_[holder.session].insert(holder.ino);
   }
 }

@@ -128,7 +128,7 @@ Task<Errno> OffsiteService::serve(TreeClient client, Rpc::SettingsParams::Reader
   for (unsigned i = 0; i < list.size(); ++i) {
     auto& [directory, path] = found[i];
     list[i].setPath(meta::bytesOf(path));
-    auto settings = meta::settingsOf(store, directory).value();
+    auto settings = meta::settingsOf(store, directory);
     // They would come back as an administrator's, and run.
     std::erase_if(settings.schedules, [&store](auto& one) { return meta::isPaused(store, one); });
     describeSettings(settings, list[i].initSettings());

@@ -3,8 +3,7 @@
 //
 // Thread: the loop's. Owner: SnapshotService, for one term.
 // Invariants:
-//   1. A pin is committed before it is granted, so every later leader knows it. Before format 8 it
-//      exists only here, and a new leader learns it from the next renewal.
+//   1. A pin is committed before it is granted, so every later leader knows it.
 //   2. A pin is tied to a connection, not to a session: a suspended command loses its session as
 //      soon as the next scheduled snapshot recalls its leases.
 

@@ -53,8 +53,6 @@ std::string whyNoSnapshot(Errno err) {
       return "the cluster, or the class that its policy names, is short of space";
     case Errno::BUSY:
       return "clients did not return their leases, or it is a mirror that is being updated";
-    case Errno::AGAIN:
-      return "the one it replaces is in use, and the metadata format is older than 8";
     case Errno::OVERFLOW:
       return "there are too many snapshots";
     case Errno::PERM:
@@ -107,8 +105,8 @@ Task<Errno> SnapshotService::serve(TreeClient client, Rpc::SnapshotsParams::Read
   if (auto err = requests_.checkDirectory(directory); err != Errno::OK) co_return err;
   auto store = queries_.store();
   if (params.getSettingsOf() != 0) {
-    if (auto settings = meta::settingsOf(store, InodeId(params.getSettingsOf())))
-      describeSettings(*settings, results.initSettings());
+    describeSettings(meta::settingsOf(store, InodeId(params.getSettingsOf())),
+                     results.initSettings());
     co_return Errno::OK;
   }
   auto atMost = params.getAfter() - 1;
@@ -240,7 +238,7 @@ Outcome<uint64_t> SnapshotService::check(schema::Command::Reader command) {
 }
 
 Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool needsSpace) {
-  // What would be refused recalls and invalidates nothing, and does not raise the format.
+  // A change that would be refused recalls and invalidates nothing.
   auto root = command->getRoot<schema::Command>().asReader();
   auto wanted = root.getDo().getChangeSnapshots();
   auto done = check(root);
@@ -265,7 +263,7 @@ Task<Outcome<uint64_t>> SnapshotService::change(CommandMessage command, bool nee
              path.c_str());
     co_return kj::mv(id);
   }
-  err = co_await requests_.propose(kj::mv(command));
+  auto err = co_await requests_.propose(kj::mv(command));
   if (err != Errno::OK) co_return err;
   co_return uint64_t{0};
 }

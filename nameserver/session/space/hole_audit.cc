@@ -63,8 +63,8 @@ void HoleAudit::suspectIfOther(RowId id, const meta::RowRecord& row, const HoleM
 kj::Promise<void> HoleAudit::visit(const ScanPage& page) {
   auto store = queries_.store();
   for (auto& block : page.blocks) {
-    if (!block.head || !block.head->holes || block.head->length <= kUnitBytes) continue;
-    auto& stored = *block.head->holes;
+    if (!block.head.holes || block.head.length <= kUnitBytes) continue;
+    auto& stored = *block.head.holes;
     for (auto& use : block.uses) {
       if (stored.empty() && !use.hasHoles) continue;
       auto row = store.row(use.ino, use.index).orDefault({});

@@ -76,8 +76,7 @@ void TailTrimmer::request(ScanRequests& requests) {
 kj::Promise<void> TailTrimmer::visit(const ScanPage& page) {
   auto store = queries_.store();
   for (auto& block : page.blocks) {
-    if (!block.head) continue;  // the upgrade of that store starts another scan
-    auto& stored = *block.head;
+    auto& stored = block.head;
     auto usesAll = [&](auto& use) {
       return unitsTouched(0, use.end) * kUnitBytes >= stored.length;
     };
