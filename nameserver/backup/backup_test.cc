@@ -16,12 +16,20 @@
 namespace dfs {
 namespace {
 
-constexpr uint32_t kFormatWithoutRuns = firstFormatWith(Feature::COMPACT_BACKUPS) - 1;
+std::string frameOf(Bytes body, uint64_t sum) {
+  std::string frame;
+  auto add = [&frame](uint64_t number, size_t bytes) {
+    for (size_t i = 0; i < bytes; ++i) frame += static_cast<char>(number >> (8 * i));
+  };
+  add(body.size(), backup_format::kLengthBytes);
+  add(sum, backup_format::kSumBytes);
+  return frame.append(meta::textOf(body));
+}
 
 struct World {
-  explicit World(uint64_t seed = 1, uint32_t format = kNameStoreFormat) : sim(seed) {
+  explicit World(uint64_t seed = 1) : sim(seed) {
     meta::ClusterRecord cluster{{1, 2}, 2, 4096};
-    cluster.raisedFormat = format;
+    cluster.raisedFormat = kNameStoreFormat;
     meta::Store(kv).putMeta(meta::MetaKey::CLUSTER, cluster);
   }
 
@@ -70,7 +78,7 @@ struct World {
 
 TEST(Backup, IsTheStoreOfOneMomentWhateverIsWrittenMeanwhile) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
-    World w(seed, seed % 2 == 0 ? kFormatWithoutRuns : kNameStoreFormat);
+    World w(seed);
     w.change(2000);
     DumpWriter writer(w.kv, w.process->env.clock);
     std::string dump;
@@ -99,20 +107,49 @@ TEST(Backup, ThatNobodyReadsTakesBoundedMemory) {
   EXPECT_ANY_THROW(writer.next());
 }
 
-TEST(Backup, IsCompactOnlyOnceNoOlderReleaseCanRunTheMetadata) {
-  std::vector<size_t> sizes;
-  for (auto format : {kFormatWithoutRuns, kNameStoreFormat}) {
-    World w(1, format);
-    w.addFiles(1000);
-    auto dump = w.dump(w.process->env.clock);
-    sizes.push_back(dump.size());
-    auto headAt =
-        backup_format::kMagic.size() + backup_format::kLengthBytes + backup_format::kSumBytes;
-    kj::ArrayInputStream in(meta::bytesOf(dump).slice(headAt, dump.size()));
-    EXPECT_EQ(capnp::PackedMessageReader(in).getRoot<schema::DumpPiece>().getHead().getFormat(),
-              sizes.size());
+std::string dumpOfFormat1(Kv& kv) {
+  // That format has a list of plain records in place of a run.
+  std::string file(backup_format::kMagic);
+  uint64_t sum = 0;
+  auto addPiece = [&](const std::function<void(schema::DumpPiece::Builder)>& fill) {
+    capnp::MallocMessageBuilder message;
+    fill(message.initRoot<schema::DumpPiece>());
+    kj::VectorOutputStream packed;
+    capnp::writePackedMessage(packed, message);
+    sum = checksum(packed.getArray(), sum);
+    file += frameOf(packed.getArray(), sum);
+  };
+  addPiece([](schema::DumpPiece::Builder piece) {
+    piece.initHead().setFormat(1);
+    toWire(Uuid{1, 2}, piece.getHead().initCluster());
+  });
+  std::vector<KvRecord> records{KvRecord::of(KvTable(1), meta::key(1), meta::bytesOf("erased")),
+                                KvRecord::of(KvTable(1), meta::key(1), nullptr)};
+  for (uint8_t table = 0; table < meta::kTables; ++table) {
+    for (auto at = kv.from(KvTable(table), nullptr); at->valid(); at->next())
+      records.push_back(KvRecord::of(KvTable(table), at->key(), at->value()));
   }
-  EXPECT_LT(3 * sizes[1], sizes[0]);
+  addPiece([&records](schema::DumpPiece::Builder piece) {
+    auto list = piece.initRecords(static_cast<uint32_t>(records.size()));
+    for (uint32_t i = 0; i < list.size(); ++i) {
+      list[i].setTable(records[i].table);
+      list[i].setKey(meta::bytesOf(records[i].key));
+      list[i].setErased(!records[i].value);
+      if (records[i].value) list[i].setValue(meta::bytesOf(*records[i].value));
+    }
+  });
+  addPiece([](schema::DumpPiece::Builder piece) { piece.initEnd(); });
+  return file;
+}
+
+TEST(Backup, OfFormat1IsReadWholeAndIsThreeTimesAsLarge) {
+  World w;
+  w.addFiles(1000);
+  auto old = dumpOfFormat1(w.inner);
+  TestKv copy;
+  EXPECT_EQ(w.refusalOf(old, &copy), "");
+  EXPECT_EQ(copy.digest(), w.inner.digest());
+  EXPECT_LT(3 * w.dump(w.process->env.clock).size(), old.size());
 }
 
 TEST(Backup, APieceEndsEarlyWhenReadingIsSlow) {
@@ -214,13 +251,7 @@ TEST(Backup, IsRefusedWhereverItIsCutOrDamaged) {
 }
 
 std::string backupOfOneFrame(Bytes body) {
-  std::string file(backup_format::kMagic);
-  auto add = [&file](uint64_t number, size_t bytes) {
-    for (size_t i = 0; i < bytes; ++i) file += static_cast<char>(number >> (8 * i));
-  };
-  add(body.size(), backup_format::kLengthBytes);
-  add(checksum(body, 0), backup_format::kSumBytes);
-  return file.append(meta::textOf(body));
+  return std::string(backup_format::kMagic) + frameOf(body, checksum(body, 0));
 }
 
 TEST(Backup, WithoutItsFirstPieceIsRefused) {

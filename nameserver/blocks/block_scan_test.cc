@@ -193,21 +193,18 @@ TEST(BlockScan, SlowStoresAreBusyUnderFivePercentAndNoChainStarves) {
 }
 
 TEST(BlockScan, AFileIsDamagedOnlyIfNoMemberHasItsBlock) {
-  for (bool tellsExtents : {true, false}) {
-    Scanned t;
-    ChainId chain(1);
-    t.addFiles(chain, 3);
-    t.daemons[1].tellsExtents = t.daemons[2].tellsExtents = tellsExtents;
-    t.member(chain, 0).blocks = {};
-    t.member(chain, 1).blocks.erase(BlockId(chain, 2).value);
-    t.startScan();
-    t.scan->scanner.catchUp().wait(t.world.scope);
-    t.run(1000);
-    EXPECT_EQ(t.scan->damage.damagedFiles(), 1u);
-    t.put(BlockId(chain, 2));
-    t.run(2000);
-    EXPECT_EQ(t.scan->damage.damagedFiles(), 0u);
-  }
+  Scanned t;
+  ChainId chain(1);
+  t.addFiles(chain, 3);
+  t.member(chain, 0).blocks = {};
+  t.member(chain, 1).blocks.erase(BlockId(chain, 2).value);
+  t.startScan();
+  t.scan->scanner.catchUp().wait(t.world.scope);
+  t.run(1000);
+  EXPECT_EQ(t.scan->damage.damagedFiles(), 1u);
+  t.put(BlockId(chain, 2));
+  t.run(2000);
+  EXPECT_EQ(t.scan->damage.damagedFiles(), 0u);
 }
 
 TEST(BlockScan, TheGracePeriodHoldsBackAllButTheDamageAudit) {

@@ -15,12 +15,10 @@ struct MeteredWorld : TestWorld {
   static constexpr uint32_t kUnits = 4, kBytes = kUnits * kUnitBytes;
   using Blocks = std::map<uint64_t, BlockId>;  // by file
 
-  MeteredWorld() : TestWorld(false) {
+  MeteredWorld() : TestWorld(kNameStoreFormat, kBytes) {
     watch = false;
-    createCluster(kBytes);
     storage();
     nextBlock = allot(100, 0, 7, 100'000).firsts.at(0);
-    run([](auto d) { d.setRaiseFormat(kNameStoreFormat); });
     run([](auto d) {
       d.initSetKeeping().setDirectory(kRoot);
       d.getSetKeeping().setDays(1);

@@ -6,7 +6,7 @@
 namespace dfs {
 namespace {
 
-TEST(BadBlockReport, H13AChainBeyondTheListIsKnownAndAnOlderDaemonsFullListIsNotTrusted) {
+TEST(BadBlockReport, H13AChainBeyondTheListIsKnown) {
   constexpr uint32_t kListed = schema::Registration::LISTED_BAD_BLOCKS_MAX;
   capnp::MallocMessageBuilder message;
   auto beat = message.initRoot<schema::Registration::BeatParams>();

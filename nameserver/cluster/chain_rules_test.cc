@@ -126,7 +126,7 @@ TEST(ChainRules, WhenAllHaveLostTheirMemoryTheFirstComparesWithTheOthersBeforeIt
   auto done = comparing({A, A});
   done[NodeId(1)].asksToServe = true;
   EXPECT_EQ(nextChain(chain, done), chainOf({member(1, S, 7), member(2, Y)}, 7));
-  // With its memory it is whole, and an older daemon cannot compare.
+  // A member that has kept its memory is whole.
   auto unbroken = chainOf({member(1, L, 0), member(2, L, 1)});
   EXPECT_EQ(nextChain(unbroken, comparing({A, A})), chainOf({member(2, S, 1), member(1, Y)}, 6));
 }

@@ -102,6 +102,24 @@ TEST(Registry, RefusesADaemonThatSpeaksANewerVersion) {
   EXPECT_EQ(t.enroll(1), Errno::OK);
 }
 
+TEST(Registry, N7AcceptsAStoreOfThePreviousReleaseAndRefusesAnOlderOne) {
+  TestCluster t;
+  auto enroll = [&t](uint32_t release, bool comparesLate) {
+    auto request = t.registerRequest(1);
+    request.getNode().setName("store1");
+    request.setRelease(release);
+    request.setComparesLate(comparesLate);
+    return request.send().wait(t.world.scope);
+  };
+  auto older = enroll(0, false);
+  EXPECT_EQ(older.getErr(), Errno::REFUSED);
+  std::string why = older.getWhy().cStr();
+  EXPECT_TRUE(why.starts_with("store1 runs a dfs-storaged older than 0.12.0")) << why;
+  EXPECT_TRUE(t.state.now.nodes.empty());
+  EXPECT_EQ(enroll(0, true).getErr(), Errno::OK);
+  EXPECT_EQ(enroll(kRelease + 1, false).getErr(), Errno::OK) << "the next release sends no flag";
+}
+
 TEST(Registry, N6ADaemonThatHasSeenMoreIsHeardBeforeAnybodyIsServed) {
   TestCluster t(2);
   t.enroll(1);

@@ -2,6 +2,8 @@
 
 #include "nameserver/group/roles.h"
 
+#include "common/cluster/versions.h"
+
 #include <gtest/gtest.h>
 
 namespace dfs {
@@ -12,14 +14,14 @@ MemberInfo memberCalled(MemberId id, const std::string& name) {
 }
 
 GroupFacts groupOf(const std::string& roles) {
-  GroupFacts facts{{9}, 1, 1, firstFormatWith(Feature::GROUPS), {}};
+  GroupFacts facts{{9}, 1, 1, kServedFormatMin, {}};
   for (MemberId id = 1; id <= roles.size(); ++id) {
     auto role = roles[id - 1];
     facts.configuration.members.push_back(memberCalled(id, "n" + std::to_string(id)));
     facts.configuration.members.back().voter = tolower(role) == 'v';
     facts.progress[id].reachable = islower(role);
     facts.progress[id].silentMs = islower(role) ? 0 : 600'000;
-    facts.progress[id].pong.format = firstFormatWith(Feature::GROUPS);
+    facts.progress[id].pong.format = kServedFormatMin;
   }
   return facts;
 }
@@ -61,7 +63,7 @@ TEST(Roles, ANewMemberReplacesAnUnreachableNamesakeOnceItHasCaughtUp) {
 TEST(Roles, WhoCouldNotWorkAsAMemberIsRefused) {
   auto answer = [](const std::string& roles, const MemberInfo& member,
                    Origin origin = Origin::ELSEWHERE) {
-    return mayJoin(groupOf(roles), {member, firstFormatWith(Feature::GROUPS), origin}).err;
+    return mayJoin(groupOf(roles), {member, kServedFormatMin, origin}).err;
   };
   EXPECT_EQ(answer("vvv", memberCalled(20, "new")), Errno::OK);
   EXPECT_EQ(answer("vvv", memberCalled(20, "n2")), Errno::EXIST);
@@ -73,19 +75,38 @@ TEST(Roles, WhoCouldNotWorkAsAMemberIsRefused) {
   EXPECT_EQ(answer("v", memberCalled(20, "localhost"), Origin::HERE), Errno::OK);
 }
 
+TEST(Roles, N7ANameServerOlderThanThePreviousReleaseCannotJoin) {
+  auto facts = groupOf("v");
+  facts.format = kServedFormatMin - 1;
+  EXPECT_EQ(mayJoin(facts, {memberCalled(20, "new"), facts.format, Origin::ELSEWHERE}).err,
+            Errno::REFUSED);
+}
+
 TEST(Roles, TheFormatRisesOnlyToWhatEveryMemberIsKnownToRead) {
   auto facts = groupOf("vvv");
-  facts.progress[1].pong.format = facts.progress[2].pong.format = 7;
-  EXPECT_EQ(commonFormat(facts), 5u);
-  facts.progress[3].pong.format = 6;
-  EXPECT_EQ(commonFormat(facts), 6u);
-  EXPECT_EQ(upgradeFormat(facts), 5u) << "an open cluster does not need that of secure ones";
-  facts.progress[3].pong.format = 8;
-  EXPECT_EQ(upgradeFormat(facts), 7u);
-  facts.progress[1].pong.format = facts.progress[2].pong.format = 8;
-  EXPECT_EQ(upgradeFormat(facts), 8u);
+  facts.progress[1].pong.format = facts.progress[2].pong.format = kNameStoreFormat + 1;
+  EXPECT_EQ(upgradeFormat(facts), kServedFormatMin);
+  facts.progress[3].pong.format = kNameStoreFormat + 1;
+  EXPECT_EQ(upgradeFormat(facts), kNameStoreFormat);
   facts.progress[3].reachable = false;
-  EXPECT_EQ(commonFormat(facts), 5u);
+  EXPECT_EQ(upgradeFormat(facts), kServedFormatMin);
+}
+
+TEST(Roles, N7OnlyReachableVotersThatReadAFormatCountTowardItsQuorum) {
+  auto hasQuorum = [](const std::string& roles, const std::vector<MemberId>& older) {
+    auto facts = groupOf(roles);
+    for (auto id : older) facts.progress[id].pong.format = kServedFormatMin - 1;
+    return hasQuorumThatReads(facts, kServedFormatMin);
+  };
+  EXPECT_TRUE(hasQuorum("v", {}));
+  EXPECT_TRUE(hasQuorum("vs", {2}));
+  EXPECT_TRUE(hasQuorum("vvv", {3}));
+  EXPECT_TRUE(hasQuorum("vvV", {}));
+  EXPECT_TRUE(hasQuorum("vvvvv", {4, 5}));
+  EXPECT_FALSE(hasQuorum("vvv", {2, 3}));
+  EXPECT_FALSE(hasQuorum("vvV", {2}));
+  EXPECT_FALSE(hasQuorum("vvvs", {2, 3}));
+  EXPECT_FALSE(hasQuorum("vvvvV", {3, 4}));
 }
 
 }  // namespace

@@ -9,6 +9,8 @@ namespace dfs {
 namespace {
 
 struct World : TestWorld {
+  using TestWorld::TestWorld;
+
   Result beginTerm(uint64_t term, uint64_t name) {
     ++index;  // the leader's barrier
     for (auto* one : {&machine, &twin}) one->skip(index, term);
@@ -114,7 +116,7 @@ void setFormat(Kv& kv, kj::byte format, size_t shorterBy = 0) {
 TEST(Formats, AStoreOfTheFirstOneIsConvertedAtTheStart) {
   // Method: what a store holds is put as it stood then: format 1, and blocks that have one name at most; a state machine starts on it.
   constexpr uint32_t kBlocks = 300;
-  World w;
+  World w(World::kUnraised);
   w.storage();
   auto file = w.create(1, "f").ino;
   auto first = w.allot(100, 0, 7, kBlocks).firsts[0];
@@ -137,7 +139,7 @@ TEST(Formats, AStoreOfTheFirstOneIsConvertedAtTheStart) {
 }
 
 TEST(Formats, ThatOfGroupsComesByACommandAndKeepsWhatTheRecordSaid) {
-  World w;
+  World w(World::kUnraised);
   meta::Store store(w.kv);
   EXPECT_EQ(meta::applyRaiseFormat(store, 4), Errno::INVAL);
   EXPECT_ANY_THROW(meta::applyRaiseFormat(store, kNameStoreFormat + 1));

@@ -11,9 +11,7 @@ namespace dfs {
 namespace {
 
 struct LoadLimitWorld : TestWorld {
-  explicit LoadLimitWorld(uint32_t format = kNameStoreFormat) {
-    run([format](auto d) { d.setRaiseFormat(format); });
-  }
+  using TestWorld::TestWorld;
   Errno set(const LoadLimit& limit) {
     return run([&](auto d) { toWire(limit, d.initSetLoadLimit()); }).err;
   }

@@ -71,7 +71,7 @@ TEST(ColdRules, RecordsKeepTheirBytes) {
   EXPECT_FALSE(meta::hasColdRules(w.store));
   EXPECT_EQ(w.hex(meta::Table::SNAPSHOT, meta::key(13, safe)),
             "04050000000000000000000000" + std::string(64, '0') + "00020304020701000000000000");
-  EXPECT_EQ(meta::settingsOf(w.store, InodeId(safe))->cold, rule);
+  EXPECT_EQ(meta::settingsOf(w.store, InodeId(safe)).cold, rule);
 }
 
 TEST(ColdRules, AreCheckedMakeNoBorderAndOutlastAnOlderCommand) {
@@ -173,11 +173,11 @@ TEST(Policies, FsckFindsOneOfARemovedDirectory) {
 TEST(Policies, ARemovedDirectoryKeepsItsPolicyForARestore) {
   PolicyWorld w;
   InodeId safe(w.policyDirectory("safe", kSafePolicy));
-  EXPECT_EQ(meta::settingsOf(w.store, safe)->policy, kSafePolicy);
+  EXPECT_EQ(meta::settingsOf(w.store, safe).policy, kSafePolicy);
   EXPECT_EQ(meta::directoriesWithSettings(w.store, kRootInode, 9), std::vector{safe});
   w.mkdir(kTop, "other");
   ASSERT_EQ(w.rename(kTop, "other", kTop, "safe").err, Errno::OK);
-  EXPECT_EQ(meta::settingsOf(w.store, safe)->policy, kSafePolicy);
+  EXPECT_EQ(meta::settingsOf(w.store, safe).policy, kSafePolicy);
   EXPECT_TRUE(meta::policiesInUse(w.store).empty());
 }
 

@@ -10,10 +10,7 @@ namespace dfs {
 namespace {
 
 struct ConditionalWorld : TestWorld {
-  explicit ConditionalWorld(uint32_t format = kNameStoreFormat) {
-    storage();
-    run([format](auto d) { d.setRaiseFormat(format); });
-  }
+  explicit ConditionalWorld(uint32_t format = kNameStoreFormat) : TestWorld(format) { storage(); }
   Precondition::Expected seen(uint64_t ino) {
     return {InodeId(ino), versionOf(KJ_ASSERT_NONNULL(q.store().inode(InodeId(ino))))};
   }

@@ -321,7 +321,6 @@ TEST(Property, J5RandomCommandsAmidChangingPoliciesDoWhatTheModelDoes) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     SCOPED_TRACE(seed);
     Walk run(seed);
-    ASSERT_EQ(run.w.run([](auto what) { what.setRaiseFormat(kNameStoreFormat); }).err, Errno::OK);
     for (int i = 0; i < 400; ++i) {
       run.below(10) == 0 ? run.setPolicy() : run.step();
       run.w.acked = run.w.sequence;

@@ -9,7 +9,7 @@ namespace dfs {
 namespace {
 
 TEST(Requests, AreRefusedBeforeThereIsACluster) {
-  TestWorld w(false);
+  TestWorld w(TestWorld::kNoCluster);
   EXPECT_TRUE(w.q.cluster() == nullptr);
   EXPECT_EQ(w.mkdir(1, "d").err, Errno::REFUSED);
   EXPECT_EQ(w.startSession(1).err, Errno::REFUSED);

@@ -9,9 +9,7 @@ namespace dfs {
 namespace {
 
 struct SafetyWorld : TestWorld {
-  explicit SafetyWorld(uint32_t format = kNameStoreFormat) {
-    run([format](auto d) { d.setRaiseFormat(format); });
-  }
+  using TestWorld::TestWorld;
   Errno protect(const std::vector<Redundancy>& all) {
     return run([&](schema::Command::Do::Builder d) {
              auto list = d.initSetProtection(all.size());

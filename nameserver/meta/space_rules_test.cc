@@ -11,9 +11,8 @@ namespace {
 using Enforcement = schema::SetKeeping::Enforcement;
 
 struct RulesWorld : PastWorld {
-  explicit RulesWorld(uint32_t format = kNameStoreFormat, uint32_t days = 7) : PastWorld(days, 0) {
-    run([format](auto d) { d.setRaiseFormat(format); });
-  }
+  explicit RulesWorld(uint32_t format = kNameStoreFormat, uint32_t days = 7)
+      : PastWorld(days, 0, format) {}
   Errno setLimit(uint64_t directory, uint64_t bytes, bool each) {
     auto command = [&](auto d) {
       d.initSetQuota().setDirectory(directory);
@@ -82,7 +81,7 @@ struct ModelledRules : RulesWorld {
   void expectSaved(uint64_t removed) {
     auto node = nodes.extract(removed).mapped();
     auto store = q.store();
-    auto saved = meta::settingsOf(store, InodeId(removed)).value();
+    auto saved = meta::settingsOf(store, InodeId(removed));
     EXPECT_EQ(saved.limit.bytes, node.own);
     EXPECT_EQ(saved.eachLimit.bytes, node.each);
     ASSERT_EQ(saved.enforcedRule.has_value(), node.enforced);

@@ -57,8 +57,7 @@ TEST(Punch, TakesRowsAndFreesTheirBlocks) {
 }
 
 TEST(Holes, Q8CountBelowFormat9AndACorrectionNeedsTheSameRow) {
-  TestWorld w(false);
-  w.createCluster(kBlockBytes);
+  TestWorld w(TestWorld::kUnraised, kBlockBytes);
   w.storage();
   auto f = w.create(1, "f").ino;
   RowInfo row{0, BlockId(w.allot(100, 0, 7, 1).firsts.at(0)), kBlockBytes, false};
@@ -70,11 +69,11 @@ TEST(Holes, Q8CountBelowFormat9AndACorrectionNeedsTheSameRow) {
     });
   };
   row.holes = HoleMap(unitRange(1, 3));
-  w.run([](auto d) { d.setRaiseFormat(8); });
+  w.raise(8);
   EXPECT_EQ(w.publish(f, kBlockBytes, {row}).err, Errno::OK);
   EXPECT_EQ(correct().err, Errno::INVAL);
   EXPECT_EQ(w.attr(f).allocated, kBlockBytes);
-  w.run([](auto d) { d.setRaiseFormat(9); });
+  w.raise(9);
   EXPECT_EQ(correct().err, Errno::OK);
   row.holes = {};
   row.end -= 1;

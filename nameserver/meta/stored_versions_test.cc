@@ -12,11 +12,8 @@ namespace dfs {
 namespace {
 
 struct VersionedWorld : TestWorld {
-  static constexpr uint32_t kFormat = firstFormatWith(Feature::STORED_DATA_VERSIONS);
+  using TestWorld::TestWorld;
 
-  void raise(uint32_t format = kFormat) {
-    EXPECT_EQ(run([format](auto d) { d.setRaiseFormat(format); }).err, Errno::OK);
-  }
   void completeHolders() {
     run([](auto d) { d.initNoteHolders().setComplete(true); });
   }
@@ -48,23 +45,22 @@ struct VersionedWorld : TestWorld {
 };
 
 TEST(StoredVersions, NeedTheFormatAndAllHolders) {
+  constexpr uint32_t kFormat = firstFormatWith(Feature::STORED_DATA_VERSIONS);
   for (bool hasHolders : {false, true}) {
-    VersionedWorld w;
-    w.raise(hasHolders ? VersionedWorld::kFormat - 1 : VersionedWorld::kFormat);
+    VersionedWorld w(hasHolders ? kFormat - 1 : kFormat);
     if (hasHolders) w.completeHolders();
     w.addHolder(1);
     w.removeHolder(1, 77);
     w.truncate(w.file, 5);
     EXPECT_EQ(w.epoch(), 0U);
     EXPECT_EQ(w.version(), 0U);
-    hasHolders ? w.raise() : w.completeHolders();
+    hasHolders ? w.raise(kFormat) : w.completeHolders();
     EXPECT_NE(w.epoch(), 0U);
   }
 }
 
 TEST(StoredVersions, ComeWithTheRemovalOfTheLastHolderAndGoWithTheFile) {
   VersionedWorld w;
-  w.raise();
   w.completeHolders();
   w.addHolder(1);
   w.addHolder(2);
@@ -85,7 +81,6 @@ TEST(StoredVersions, ComeWithTheRemovalOfTheLastHolderAndGoWithTheFile) {
 
 TEST(StoredVersions, MoveWithEachCommandThatChangesContents) {
   VersionedWorld w;
-  w.raise();
   w.completeHolders();
   auto source = w.create(TestWorld::kRoot, "source").ino;
   w.truncate(source, kB);
@@ -103,7 +98,6 @@ TEST(StoredVersions, MoveWithEachCommandThatChangesContents) {
 
 TEST(StoredVersions, ARestoreEndsTheEpochForGood) {
   VersionedWorld w;
-  w.raise();
   w.completeHolders();
   auto first = w.epoch();
   w.startSession(100);
@@ -117,7 +111,6 @@ TEST(StoredVersions, ARestoreEndsTheEpochForGood) {
 
 TEST(StoredVersions, ACountFromBeforeARestoreMayBeUsedAgain) {
   VersionedWorld w;
-  w.raise();
   w.completeHolders();
   w.addHolder(1);
   w.removeHolder(1, 77);

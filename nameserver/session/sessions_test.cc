@@ -18,10 +18,7 @@ TEST(Sessions, AReadWaitsForTheHolderAndTwoSessionsPassAFileBackAndForth) {
 
   kj::Promise<void> read = w.getattr(w.b, ino).ignoreResult();
   EXPECT_FALSE(w.done(read));
-  EXPECT_TRUE(w.a.seen.recalls.empty());  // G5: the grant is not acknowledged yet
-  w.granted(w.a, ino, sequence);
-  EXPECT_FALSE(w.done(read));
-  ASSERT_EQ(w.a.seen.recalls.size(), 1u);
+  ASSERT_EQ(w.a.seen.recalls.size(), 1u);  // The reply has acknowledged the grant (G5).
   EXPECT_EQ(w.a.seen.recalls[0].second, sequence);
   EXPECT_EQ(w.getattr(w.a, ino).wait(w.world.scope).getErr(), Errno::OK);  // its own: at once
   w.release(w.a, ino, sequence);
@@ -29,7 +26,6 @@ TEST(Sessions, AReadWaitsForTheHolderAndTwoSessionsPassAFileBackAndForth) {
 
   Client* turns[] = {&w.b, &w.a, &w.b};
   auto grant = w.acquire(w.a, ino).wait(w.world.scope).getGrant().getSequence();
-  w.granted(w.a, ino, grant);
   Client* holder = &w.a;
   for (auto next : turns) {
     auto wanted = w.acquire(*next, ino);
@@ -47,6 +43,7 @@ TEST(Sessions, AMountOfAnotherClusterIsRefusedWhateverItHasSeen) {
   World w;
   auto attach = [&w](Uuid cluster) {
     auto request = w.sessions->nameServer(1).attachRequest();
+    fillHello(request);
     request.setSession(7);
     request.setFresh(true);
     toWire(cluster, request.initCluster());
@@ -67,7 +64,6 @@ TEST(Sessions, WhatACommandHasMadeMayBeKeptUnlessOthersHaveBeenThereSince) {
   EXPECT_GE(made.getKeep().getCount(), made.getCount());
   EXPECT_EQ(made.getParent().getIno(), 1u);
   // The answer was lost, and another has removed the file and made a new one.
-  w.granted(w.a, made.getOutcome().getIno(), made.getGrant().getSequence());
   w.release(w.a, made.getOutcome().getIno(), made.getGrant().getSequence());
   EXPECT_EQ(w.unlink(w.b, "f").wait(w.world.scope).getOutcome().getErr(), Errno::OK);
   EXPECT_EQ(w.create(w.b, "f").wait(w.world.scope).getOutcome().getErr(), Errno::OK);
@@ -77,6 +73,7 @@ TEST(Sessions, WhatACommandHasMadeMayBeKeptUnlessOthersHaveBeenThereSince) {
 TEST(Sessions, NamesAreOnTheDiskWithTheAnswerUnlessTheClusterOrTheMountDelaysThem) {
   World w;
   auto request = w.sessions->nameServer(101'000).attachRequest();
+  fillHello(request);
   request.setSession(w.a.id);
   request.setFresh(true);
   request.setNames(schema::Names::DELAYED);
@@ -106,7 +103,6 @@ TEST(Sessions, ASilentHolderIsEndedOnlyWhenSomebodyNeedsItAndPassesOnOnlyWhenFen
   w.attach(w.b);
   auto made = w.create(w.a, "f").wait(w.world.scope);
   uint64_t ino = made.getOutcome().getIno();
-  w.granted(w.a, ino, made.getGrant().getSequence());
   for (int i = 0; i < 10; ++i) {
     w.world.pass(3000);
     w.renew(w.b);
@@ -128,7 +124,6 @@ TEST(Sessions, ADeathThatIsToldEndsTheSessionAtOnce) {
   w.attach(w.b);
   auto made = w.create(w.a, "f").wait(w.world.scope);
   uint64_t ino = made.getOutcome().getIno();
-  w.granted(w.a, ino, made.getGrant().getSequence());
   auto wanted = w.acquire(w.b, ino);
   w.world.pass(1000);
   EXPECT_FALSE(w.done(wanted));
@@ -213,6 +208,7 @@ TEST(Sessions, AClientIsRefusedWithASentenceThatSpeaksANewerVersionAndWaitsIfItH
   World w;
   auto attach = [&](uint32_t version, uint64_t name) {
     auto request = w.sessions->nameServer(1).attachRequest();
+    fillHello(request);
     request.setSession(7);
     request.setFresh(true);
     request.setVersion(version);
@@ -226,6 +222,43 @@ TEST(Sessions, AClientIsRefusedWithASentenceThatSpeaksANewerVersionAndWaitsIfItH
   EXPECT_NE(why.find("up to 1"), std::string::npos) << why;
   EXPECT_EQ(attach(1, 99).getErr(), Errno::AGAIN);
   EXPECT_EQ(attach(0, 0).getErr(), Errno::OK);
+}
+
+TEST(Sessions, N7AClientOlderThanThePreviousReleaseIsToldWhatToDo) {
+  World w;
+  for (bool takesEarlyRecalls : {false, true}) {
+    auto request = w.sessions->nameServer(1).attachRequest();
+    fillPreviousHello(request);
+    request.setSession(7);
+    request.setFresh(true);
+    request.setTakesEarlyRecalls(takesEarlyRecalls);
+    request.setTakesAccessTimes(!takesEarlyRecalls);
+    auto answer = request.send().wait(w.world.scope);
+    EXPECT_EQ(answer.getErr(), Errno::REFUSED);
+    std::string why = answer.getWhy().cStr();
+    EXPECT_TRUE(why.starts_with("this program is older than 0.12.0")) << why;
+    EXPECT_TRUE(w.queries.session(SessionId(7)) == nullptr);
+  }
+}
+
+TEST(Sessions, N7ClientsOfThePreviousAndTheNextReleaseAreAccepted) {
+  World w;
+  auto previous = w.sessions->nameServer(1).attachRequest();
+  fillPreviousHello(previous);
+  previous.setSession(7);
+  previous.setFresh(true);
+  auto answer = previous.send().wait(w.world.scope);
+  EXPECT_EQ(answer.getErr(), Errno::OK);
+  EXPECT_EQ(answer.getRelease(), kRelease);
+  // Without these that client would make calls that this release does not serve.
+  EXPECT_TRUE(answer.getTakesGranted() && answer.getSendsEarlyRecalls());
+  EXPECT_TRUE(answer.getCommitsAccess());
+
+  auto next = w.sessions->nameServer(2).attachRequest();
+  next.setRelease(kRelease + 1);
+  next.setSession(8);
+  next.setFresh(true);
+  EXPECT_EQ(next.send().wait(w.world.scope).getErr(), Errno::OK);
 }
 
 TEST(Sessions, ARepeatedCreateGrantsAnewAndNotTwice) {
@@ -242,7 +275,6 @@ TEST(Sessions, ARepeatedCreateGrantsAnewAndNotTwice) {
   EXPECT_GT(other.getGrant().getSequence(), sequence);
   auto repeated = w.create(w.a, "f", 1);
   EXPECT_FALSE(w.done(repeated));  // X1: what the other one has written comes first
-  w.granted(w.b, ino, other.getGrant().getSequence());
   w.release(w.b, ino, other.getGrant().getSequence());
   auto again = repeated.wait(w.world.scope);
   EXPECT_EQ(again.getOutcome().getIno(), ino);
@@ -255,7 +287,6 @@ TEST(Sessions, AnUnlinkWaitsForItsVictimAndAnOrphanLivesAsLongAsItIsUsed) {
   w.attach(w.b);
   auto made = w.create(w.a, "f").wait(w.world.scope);
   uint64_t ino = made.getOutcome().getIno(), sequence = made.getGrant().getSequence();
-  w.granted(w.a, ino, sequence);
   auto removed = w.unlink(w.b, "f");
   EXPECT_FALSE(w.done(removed));
   w.release(w.a, ino, sequence);
@@ -293,7 +324,6 @@ TEST(Sessions, AnAttributeIsSetWhenNobodyElseHoldsTheFileAndReadAtOnce) {
   w.attach(w.b);
   auto made = w.create(w.a, "f").wait(w.world.scope);
   uint64_t ino = made.getOutcome().getIno(), sequence = made.getGrant().getSequence();
-  w.granted(w.a, ino, sequence);
   auto set = [&](Client& c, kj::StringPtr name) {
     return w.apply(c, [&](auto d) {
       auto r = d.initSetxattr();

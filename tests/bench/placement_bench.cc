@@ -6,7 +6,7 @@
 
 #include "tests/sim/sim_cluster.h"
 
-#include "common/cluster/versions.h"
+#include "tests/support/nameserver/hellos.h"
 
 #include <rpc-schema/cluster.capnp.h>
 
@@ -79,7 +79,8 @@ class ModelStore {
                       .zone = std::to_string(zone())},
              request.initNode());
       fill(request.initSpace());
-      request.setVersion(kRegistryVersion);
+      fillHello(request);
+      request.setDiskSaw({incarnation_});
       toWire(fragments_, request.initFragments(fragments_.size()));
       request.setControl(kj::heap<SilentControl>());
       auto answer = co_await request.send();
@@ -139,7 +140,7 @@ class ModelStore {
 
   Task<void> beat(schema::Registration::Client registration) {
     StripeReports stripesTold;
-    for (std::pair<std::map<uint32_t, uint64_t>, FragmentBytes> told;;) {
+    for (std::optional<std::pair<std::map<uint32_t, uint64_t>, FragmentBytes>> told;;) {
       auto request = registration.beatRequest();
       request.setViewInstalled(version_);
       request.setViewSettled(version_);
@@ -157,8 +158,8 @@ class ModelStore {
       }
       if (auto stripes = stripeReports(); std::exchange(stripesTold, stripes) != stripes)
         toWire(stripes, request.getReport().initStripes(stripes.size()));
-      if (told.first != held || told.second != fragments_) {
-        told = {held, fragments_};
+      if (!told || told->first != held || told->second != fragments_) {
+        told.emplace(held, fragments_);
         toWire(fragments_, request.getReport().initFragments(fragments_.size()));
         auto list = request.getReport().initHeld(held.size());
         for (uint32_t i = 0; auto [chain, bytes] : held) {

@@ -121,8 +121,6 @@ class StoreBench {
   void run() {
     writeIdentity(env_, {{env_.random.next(), 1}, {}}).wait(io_.waitScope);
     open();
-    store_->convertFormat();
-    while (store_->condition().format != kStoreFormat) pass(50).wait(io_.waitScope);
     auto watching = kj::Promise<void>(watchLoop()).eagerlyEvaluate(nullptr);
     measure("fill", fill());
     restart();

@@ -27,7 +27,7 @@ bool lacksOnlyLostUnits(SimCluster& cluster, BlockStore& store, BlockId block, u
 }
 
 Task<void> askCheck(SimCluster& cluster, std::vector<std::string>& problems) {
-  auto connection = co_await cluster.dialTo();
+  auto connection = co_await cluster.dialLeader();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto admin = door.adminRequest().send().getAdmin();
   auto settled = co_await admin.settleRequest().send();
@@ -44,7 +44,7 @@ Task<void> askCheck(SimCluster& cluster, std::vector<std::string>& problems) {
 }
 
 Task<void> askNamed(SimCluster& cluster, std::map<uint64_t, schema::Admin::Use>& named) {
-  auto connection = co_await cluster.dialTo();
+  auto connection = co_await cluster.dialLeader();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto admin = door.adminRequest().send().getAdmin();
   for (uint64_t above = 0;;) {

@@ -20,14 +20,6 @@ struct GroupHistory : History {
   }
   ~GroupHistory() noexcept(false) { EXPECT_EQ(unexpectedEnds, std::vector<std::string>()); }
 
-  void createWithOlderFormat(uint32_t lastMemberReads = kNameStoreFormat) {
-    configureName = [this, lastMemberReads](uint32_t i, NameServerOptions& options) {
-      options.newestFormat = false;
-      if (i + 1 == nameservers()) options.log.format = lastMemberReads;
-    };
-    create();
-    pass(1000);
-  }
   uint64_t nowMs() { return world.time.nowNs() / 1'000'000; }
   uint32_t leading() { return leader().value(); }
   uint32_t follower(uint32_t skip = 0) { return (leading() + 1 + skip) % nameservers(); }

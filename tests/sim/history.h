@@ -21,10 +21,9 @@ struct History : SimCluster {
     return KJ_REQUIRE_NONNULL(within<T>(ms, kj::mv(promise)), "it does not end");
   }
   void createWithFormat(uint32_t format) {
-    if (format == kNameStoreFormat) return create();
-    configureName = [](uint32_t, NameServerOptions& options) { options.newestFormat = false; };
+    // The leader raises a format below kServedFormatMin at once, and leaves storage classes off.
+    configureName = [format](uint32_t, NameServerOptions& options) { options.format = format; };
     create();
-    raiseFormat(format);
   }
   void raiseFormat(uint32_t format) {
     auto& replicator = member(leader().value())->replicator();

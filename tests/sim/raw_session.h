@@ -4,6 +4,7 @@
 #include "common/base/checksum.h"
 #include "common/cluster/moment.h"
 #include "tests/sim/secure_history.h"
+#include "tests/support/nameserver/hellos.h"
 
 #include <rpc-schema/cluster.capnp.h>
 #include <rpc-schema/storage.capnp.h>
@@ -24,18 +25,16 @@ class RawSession {
     return c_.get(request.send().then([](auto&& answer) { return kj::mv(answer); }));
   }
 
-  Errno attach(uint64_t session, bool fresh, Moment heard = {}, bool reservesQuota = true) {
+  Errno attach(uint64_t session, bool fresh, Moment heard = {}) {
     auto door = connect(c_.leaderAddress()).castAs<schema::NameDoor>();
     nameServer = door.nameServerRequest().send().getNameServer();
     auto request = nameServer.attachRequest();
+    fillHello(request);
     request.setSession(session);
     request.setFresh(fresh);
     request.setCallback(kj::heap<Callback>(askedAbout));
-    request.setFollowsLeader(true);
     request.setOwnsDirectories(true);
-    request.setPredictsRestrictions(writesBehind_);
     if (writesBehind_) request.setNames(schema::Names::DELAYED);
-    request.setReservesQuota(reservesQuota);
     toWire(heard, request.initHeard());
     auto answer = ask(request);
     if (answer.getErr() == Errno::OK) server = answer.getSession();

@@ -103,9 +103,10 @@ class ReplayRaces {
   // --- client 0 ---
 
   void prepare() {
-    // With an older format the mount checks the preconditions itself, so only without a race.
+    // Some runs are those of an upgrade that is not finalized.
     bool isNewest = isSquashed_ || admin_ || cold_ || !onlyLook_ || random_.chance(50);
-    cluster_.configureName = [=](uint32_t, NameServerOptions& to) { to.newestFormat = isNewest; };
+    uint32_t format = isNewest ? kNameStoreFormat : kServedFormatMin;
+    cluster_.configureName = [format](uint32_t, NameServerOptions& to) { to.format = format; };
     if (cold_) ColdAdmin::unthrottle(cluster_);
     cluster_.create();
     if (isSquashed_) squashClient0();
@@ -133,7 +134,7 @@ class ReplayRaces {
   void squashClient0() {
     cluster_.pass(3'000);  // until the servers are listed
     KJ_REQUIRE(get(vfs(1).setattr(kRootInode, chmodTo(0777), nullptr, {})).ok());
-    auto connection = get<kj::Own<Connection>>(cluster_.dialTo());
+    auto connection = get<kj::Own<Connection>>(cluster_.dialLeader());
     auto door = connection->bootstrap().castAs<schema::NameDoor>();
     auto request = door.securityRequest().send().getSecurity().inviteRequest();
     request.setRole(Role::CLIENT);

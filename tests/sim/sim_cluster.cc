@@ -454,8 +454,6 @@ bool SimCluster::done(uint64_t ms, kj::Promise<void> promise) {
 // --- questions from outside ---
 
 Task<kj::Own<Connection>> SimCluster::dialTo(std::string address) {
-  // A follower does not relay a caller with a key.
-  if (shape_.security && address == nameAddress(0)) address = nameAddress(leader().value_or(0));
   auto addresses = kj::heapArrayBuilder<kj::String>(1);
   addresses.add(kj::str(address));
   auto list = addresses.finish();
@@ -463,8 +461,15 @@ Task<kj::Own<Connection>> SimCluster::dialTo(std::string address) {
   co_return kj::mv(connection);
 }
 
+Task<kj::Own<Connection>> SimCluster::dialLeader() {
+  constexpr uint64_t kElectionMs = 3'000;
+  for (uint64_t ms = 0; nameservers() > 1 && !leader() && ms < kElectionMs; ms += kSliceMs)
+    co_await world.time.timer.afterDelay(kSliceMs * kj::MILLISECONDS);
+  co_return co_await dialTo(nameAddress(leader().value_or(0)));
+}
+
 Task<View> SimCluster::askView() {
-  auto connection = co_await dialTo();
+  auto connection = co_await dialLeader();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto answer = co_await door.adminRequest().send().getAdmin().viewRequest().send();
   auto view = fromWire(answer.getView());
@@ -473,7 +478,7 @@ Task<View> SimCluster::askView() {
 }
 
 Task<std::string> SimCluster::status() {
-  auto connection = co_await dialTo();
+  auto connection = co_await dialLeader();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto answer = co_await door.adminRequest().send().getAdmin().statusRequest().send();
   co_return std::string(answer.getJson().cStr());

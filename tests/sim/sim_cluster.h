@@ -160,7 +160,8 @@ class SimCluster {
   Task<View> askView();
   kj::Maybe<View> view();      // null: no answer within a second
   Task<std::string> status();  // the name server's, as JSON
-  Task<kj::Own<Connection>> dialTo(std::string address = "names:7400");
+  Task<kj::Own<Connection>> dialTo(std::string address);
+  Task<kj::Own<Connection>> dialLeader();  // In a group it waits a few seconds for an election.
   std::vector<std::string> fsck();  // cluster_check.h
   std::vector<PlacedBlock> blocksOf(InodeId file);
   // Its committed blocks, from the leader's metadata and the stores; no time passes. REQUIRES: a leader.

@@ -8,7 +8,7 @@
 namespace dfs {
 
 Task<Errno> SimOperator::giveUpDisk(std::string store) {
-  auto connection = co_await cluster_.dialTo();
+  auto connection = co_await cluster_.dialLeader();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto request = door.adminRequest().send().getAdmin().giveUpDiskRequest();
   request.setStore(store.c_str());
@@ -19,7 +19,7 @@ Task<Errno> SimOperator::giveUpDisk(std::string store) {
 Task<Errno> SimOperator::sendOrder(std::optional<uint32_t> store,
                                    std::function<void(schema::Admin::OrderParams::Builder)> fill) {
   auto known = co_await cluster_.askView();
-  auto connection = co_await cluster_.dialTo();
+  auto connection = co_await cluster_.dialLeader();
   auto door = connection->bootstrap().castAs<schema::NameDoor>();
   auto request = door.adminRequest().send().getAdmin().orderRequest();
   for (auto& [id, node] : known.nodes) {

@@ -115,8 +115,6 @@ class WatchedStore final : public BlockStore {
     return inner_->sharers(block);
   }
   uint64_t position(BlockId block) override { return inner_->position(block); }
-  void finalizeFormat() override { inner_->finalizeFormat(); }
-  void convertFormat() override { inner_->convertFormat(); }
   bool unsynced(BlockId block) override { return inner_->unsynced(block); }
   kj::Promise<void> awaitNeededSpace() override { return inner_->awaitNeededSpace(); }
   std::vector<BlockId> list(BlockId above, uint32_t blocksMax) override {

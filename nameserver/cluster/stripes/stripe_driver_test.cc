@@ -1,6 +1,5 @@
 // Stripes, through the RPCs of stores and the commands of administrators.
 
-#include "common/cluster/versions.h"
 #include "tests/support/nameserver/test_cluster.h"
 
 namespace dfs {
@@ -11,12 +10,8 @@ struct StripedCluster : cluster_test::TestCluster {
   const StripeId id{ChainId(1), {2, 1}};
 
   StripedCluster() : TestCluster(3) {
-    state.now.format = kNameStoreFormat;
     state.settings.replicas = 1;
-    for (uint64_t n = 1; n <= 3; ++n) {
-      daemons[n].fragments.emplace();
-      EXPECT_EQ(enroll(n), Errno::OK);
-    }
+    for (uint64_t n = 1; n <= 3; ++n) EXPECT_EQ(enroll(n), Errno::OK);
     run(400);
   }
   ChainInfo& chain() { return state.now.chains.at(id.chain); }
@@ -59,20 +54,6 @@ TEST(StripeDriver, OnlyMembersOfTheChainAreTold) {
   EXPECT_EQ(t.cluster->stripeOutlook(t.id.code).bytes, uint64_t(4000) << 20);
   EXPECT_FALSE(t.cluster->stripeOutlook(t.id.code).canHeal);
   EXPECT_NE(t.cluster->stripeOutlook({3, 1}).obstacle, "");
-}
-
-TEST(StripeDriver, OlderDaemonsAndStripesExcludeEachOther) {
-  StripedCluster t;
-  ASSERT_EQ(t.enroll(4), Errno::OK);
-  t.want();
-  t.start();
-  for (uint64_t n = 1; n <= 3; ++n) ASSERT_EQ(t.enroll(n), Errno::OK);
-  t.want();
-  EXPECT_TRUE(t.chain().stripes.empty());
-  t.daemons[4].fragments.emplace();
-  t.restart(4);
-  t.want();
-  EXPECT_EQ(t.enroll(5), Errno::REFUSED);
 }
 
 TEST(StripeDriver, OnlyACurrentReportChangesMarks) {
@@ -173,13 +154,11 @@ TEST(StripeDriver, ARestoreFindsFragmentsBeforeTheAnswer) {
   StripedCluster t;
   t.want();
   t.state.leap = 1;
-  t.state.now.format = firstFormatWith(Feature::COLD_DATA) - 1;
   t.start();
   t.daemons[4].fragments = {{{t.id, 1}, 5}, {{{ChainId(9000), t.id.code}, 0}, 5}};
   ASSERT_EQ(t.enroll(4), Errno::OK);
   EXPECT_EQ(t.stripe().members.back(), (StripeMember{NodeId(4), 1, false}));
   EXPECT_TRUE(t.state.now.chains.at(ChainId(9000)).stripes.at(0).isClosed);
-  EXPECT_TRUE(supports(t.state.now.format, Feature::COLD_DATA));
 }
 
 TEST(Registry, TellsTheFatesOfBlocks) {

@@ -67,7 +67,7 @@ TEST(Grace, YoungFilesStayIfTheyWentWithOldOnes) {
   w.rmdir(kTop, "scratch");
   ++w.process;
   for (auto name : {"f", "old"}) w.unlink(kTop, name);
-  w.process = 0;  // an older client
+  w.process = 0;  // The client names no process.
   w.unlink(inner, "f");
   w.rmdir(tree, "inner");
   w.rmdir(kTop, "tree");
@@ -93,7 +93,7 @@ TEST(Grace, ShortLivedFilesGiveWayFirstAndGoWithTheirRule) {
 }
 
 TEST(Grace, OnlyAClusterWithAPastChangesItsFormat) {
-  PastWorld w(0);
+  PastWorld w(0, 60, TestWorld::kUnraised);
   meta::Store store(w.kv);
   w.beginGrace();
   w.process = 1;
@@ -188,7 +188,7 @@ TEST(Documents, WhatIsWrittenOutsideATreeDoesNotShowInItsPast) {
 
 TEST(RetentionRules, NoUserTakesThemAllEvenIfAnOlderReleaseLetHim) {
   for (bool older : {false, true}) {
-    PastWorld w;
+    PastWorld w(7, 60, older ? TestWorld::kUnraised : kNameStoreFormat);
     w.watch = false;
     w.chmod(kTop, 0777);
     if (!older) w.beginGrace();

@@ -14,17 +14,12 @@ constexpr uint32_t kAlice = 5, kBob = 6;
 
 struct PrivacyWorld : PastWorld {
   // Alice makes all changes.
-  explicit PrivacyWorld(uint32_t format = firstFormatWith(Feature::SAVED_PERMISSIONS),
-                        uint32_t days = 7)
-      : PastWorld(days) {
+  explicit PrivacyWorld(uint32_t format = kNameStoreFormat, uint32_t days = 7)
+      : PastWorld(days, 60, format) {
     watch = false;
     beginGrace();
-    raise(format);
     chmod(kTop, 0777);
     uid = gid = kAlice;
-  }
-  void raise(uint32_t format) {
-    run([format](auto d) { d.setRaiseFormat(format); });
   }
   meta::OldView snapshot(uint64_t directory = kTop) {
     auto fill = [&](auto d) {
@@ -143,7 +138,7 @@ TEST(OldData, AFreedFileKeepsItsLastPermissionsOrBelowFormat8IsItsOwners) {
 
 struct RandomPrivacyWorld : PrivacyWorld {
   explicit RandomPrivacyWorld(uint64_t seed)
-      : PrivacyWorld(firstFormatWith(Feature::SAVED_PERMISSIONS), seed % 5 == 0 ? 0 : 7),
+      : PrivacyWorld(kNameStoreFormat, seed % 5 == 0 ? 0 : 7),
         random(seed),
         descends(seed % 3 * 35) {}
 

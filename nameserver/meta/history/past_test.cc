@@ -292,7 +292,7 @@ TEST(Past, MoreThanOnePieceIsListedAndPurged) {
 }
 
 TEST(Past, AnOlderClusterKeepsItsFormatUntilTheOwnerOfItsRootSetsARule) {
-  PastWorld w(0);
+  PastWorld w(0, 60, TestWorld::kUnraised);
   auto d = w.mkdir(kTop, "d").ino, f = w.file(d, "f", 1);
   w.chown(d, 5, 5);
   auto before = w.pass(kDay);
@@ -318,7 +318,6 @@ TEST(Past, AnOlderClusterKeepsItsFormatUntilTheOwnerOfItsRootSetsARule) {
 
 TEST(Past, P8OnlyRunningTimeCountsHoweverOftenTheClockJumps) {
   PastWorld w(7, 0);
-  w.run([](auto d) { d.setRaiseFormat(kNameStoreFormat); });
   w.file(kTop, "f", 1);
   w.unlink(kTop, "f");
   w.pass(1);
@@ -333,7 +332,6 @@ TEST(Past, P8OnlyRunningTimeCountsHoweverOftenTheClockJumps) {
 
 TEST(Past, P4AChosenEntryShortensOnlyTheHistoryOfItsOwnTree) {
   PastWorld w(7, 0);
-  w.run([](auto d) { d.setRaiseFormat(kNameStoreFormat); });
   auto one = w.mkdir(kTop, "one").ino, other = w.mkdir(kTop, "other").ino;
   auto file = w.file(one, "f", 1);
   auto when = w.pass(10);

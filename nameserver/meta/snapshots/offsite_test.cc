@@ -13,9 +13,8 @@ namespace {
 struct OffsiteWorld : TestWorld {
   static constexpr uint64_t kReceiver = 50, kOther = 51;
 
-  explicit OffsiteWorld(uint32_t format = kNameStoreFormat) {
+  explicit OffsiteWorld(uint32_t format = kNameStoreFormat) : TestWorld(format) {
     storage();
-    run([format](auto d) { d.setRaiseFormat(format); });
     startSession(kReceiver);
     startSession(kOther);
     top = mkdir(kRoot, "top").ino;

@@ -11,13 +11,9 @@ namespace dfs {
 namespace {
 
 struct TreeWorld : TestWorld {
-  explicit TreeWorld(bool raised = true) {
+  explicit TreeWorld(bool raised = true) : TestWorld(raised ? kNameStoreFormat : kUnraised) {
     storage();
     nextBlock = allot(100, 0, 7, 100'000).firsts.at(0);
-    if (raised) raise();
-  }
-  void raise(uint32_t format = kNameStoreFormat) {
-    run([format](auto d) { d.setRaiseFormat(format); });
   }
   void writeBlocks(uint64_t ino, uint64_t first, uint64_t count) {
     std::vector<RowInfo> rows;

@@ -20,15 +20,6 @@ TEST(SessionLoad, GivesRatesUntilTheyAreOutdated) {
   EXPECT_EQ(rates.programs[0].bytesRead, 2000);
   EXPECT_EQ(load.rates(9000).calls, 0);
   EXPECT_TRUE(load.rates(9000).programs.empty());
-  EXPECT_TRUE(load.rates(9000).counts);
-}
-
-TEST(SessionLoad, KnowsAnOlderClientByItsRenewals) {
-  SessionLoad load;
-  load.renewed(1000, std::nullopt);
-  EXPECT_TRUE(load.rates(1000).counts);
-  for (uint64_t second = 2; second < 8; ++second) load.renewed(second * 1000, std::nullopt);
-  EXPECT_FALSE(load.rates(8000).counts);
 }
 
 TEST(LoadTotals, StayBoundedAndLoseNothing) {

@@ -101,15 +101,5 @@ TEST(SessionTable, EvictsADisconnectedCommandAfterTheTimeoutAndAMountAfterAnHour
   EXPECT_TRUE(r.isEvicted(kSessionB));
 }
 
-TEST(SessionTable, AClientThatSearchesForTheLeaderGetsTwiceTheTimeout) {
-  Rig<TableLayer> r({{kSessionA}, {}});
-  auto& session = *r.table.find(kSessionA);
-  session.followsLeader = false;
-  r.world.pass(kSessionPeriodMs + 100);
-  EXPECT_FALSE(r.table.isUnresponsive(session));
-  r.world.pass(kSessionPeriodMs);
-  EXPECT_TRUE(r.table.isUnresponsive(session));
-}
-
 }  // namespace
 }  // namespace dfs::sessions_test

@@ -19,7 +19,7 @@ struct RecoveryAlone : LeaseLayer {
   }
 
   LockService locks{env.clock, queries, replicator, table, grace, holders, pins};
-  ClientRecovery recovery{env.clock, queries, replicator, table, grace, pins, leases, locks};
+  ClientRecovery recovery{queries, replicator, table, grace, pins, leases, locks};
 };
 
 TEST(ClientRecovery, TheCallsOfOneAttachAddUp) {

@@ -7,7 +7,7 @@ namespace {
 
 struct HistoryAlone : GrantLayer {
   using GrantLayer::GrantLayer;
-  TreeRequests requests{queries, replicator, {}};
+  TreeRequests requests{queries, replicator};
   HistoryService history{queries, replicator,     stamper,          table,   grace, leases,
                          barrier, restoredBlocks, caches.watches(), requests};
 };

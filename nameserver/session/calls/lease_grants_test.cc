@@ -16,7 +16,7 @@ TEST(LeaseGrants, OffersNothingInATreeBeingDrainedOrInAnotherClientsCache) {
   }
   EXPECT_NE(offer(), 0U);
   r.release(kSessionA, kFileF);
-  r.caches.watches().attached(kSessionB, 1, {});
+  r.caches.watches().attached(kSessionB, 1);
   ASSERT_TRUE(r.caches.allowAttributes(kSessionB, attr));
   EXPECT_EQ(offer(), 0U);
   EXPECT_FALSE(r.grants.mayGrantToCreator(kSessionA, attr));

@@ -97,7 +97,7 @@ struct TreesAlone : ReadsAlone {
     }
     empty = create(kRootInode, "e", schema::Kind::DIRECTORY);
     caller = connect(a);
-    caches.watches().attached(kSessionA, 1, {});
+    caches.watches().attached(kSessionA, 1);
   }
   InodeId create(InodeId parent, kj::StringPtr name, schema::Kind kind) {
     commit([&](auto what) {

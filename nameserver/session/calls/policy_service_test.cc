@@ -1,4 +1,4 @@
-// Method: storage policies through the RPCs of Sessions, for current, older and restricted clients.
+// Method: storage policies through the RPCs of Sessions, for trusted and restricted clients.
 
 #include "nameserver/session/calls/policy_service.h"
 
@@ -36,7 +36,6 @@ uint64_t made(Backend& b, uint64_t parent, const char* name, schema::Kind kind) 
 
 void addPools(Backend& b) {
   // Chain 1 is of the default pool and has two replicas; chains 2 and 3 are for policies.
-  logged(b, [](What what) { what.setRaiseFormat(kNameStoreFormat); });
   logged(b, [](What what) { toWire(Uuid{5, 5}, what.initPutNode().initUuid()); });
   auto put = [](What what) {
     auto list = what.initPutChains().initChains(3);
@@ -49,8 +48,7 @@ void addPools(Backend& b) {
 }
 
 struct PolicyCalls : World {
-  // `a` is a current mount, and `b` one that does not know policies.
-  explicit PolicyCalls(bool reservesQuota = true) {
+  PolicyCalls() {
     kv.beforeWrite = [this](auto table, auto key, auto& next) {
       sessions->beforeWrite(table, key, next);
       surveys->beforeWrite(table, key, next);
@@ -60,13 +58,12 @@ struct PolicyCalls : World {
     file = made(*this, directory, "f", schema::Kind::FILE);
     for (auto* c : {&a, &b}) {
       auto request = sessions->nameServer(c->id).attachRequest();
+      fillHello(request);
       request.setSession(c->id);
       request.setFresh(true);
       request.setCallback(kj::heap<Client::Callback>(c->seen));
       request.setNames(schema::Names::DELAYED);
       request.setOwnsDirectories(true);
-      request.setReservesQuota(reservesQuota);
-      request.setKnowsPolicies(c == &a);
       c->session = request.send().wait(world.scope).getSession();
     }
   }
@@ -82,11 +79,7 @@ struct PolicyCalls : World {
   Errno set(uint64_t ino, std::optional<StoragePolicy> policy, uint32_t uid = 0) {
     return startSet(ino, policy, uid).wait(world.scope).getErr();
   }
-  auto hold(Client& c, uint64_t ino) {
-    auto reply = acquire(c, ino).wait(world.scope);
-    granted(c, ino, reply.getGrant().getSequence());
-    return reply;
-  }
+  auto hold(Client& c, uint64_t ino) { return acquire(c, ino).wait(world.scope); }
   auto allot(Client& c, StoragePolicy policy, bool small = false) {
     auto request = c.s().allotRequest();
     request.setBlocks(1);
@@ -203,7 +196,7 @@ TEST(PolicyService, AChangeWaitsForTheLeasesThatNameTheOldPolicy) {
 }
 
 TEST(PolicyService, OnlyARenameThatWillPassTheBorderDrainsItsTree) {
-  PolicyCalls w(false);
+  PolicyCalls w;
   w.set(made(w, 1, "safe", schema::Kind::DIRECTORY), kThreeReplicas);
   auto lease = w.hold(w.b, w.file).getGrant().getSequence();
   auto rename = [&w]() {
@@ -218,15 +211,17 @@ TEST(PolicyService, OnlyARenameThatWillPassTheBorderDrainsItsTree) {
   };
   EXPECT_EQ(rename().wait(w.world.scope).getOutcome().getErr(), Errno::X_DEV);
   EXPECT_TRUE(w.b.seen.recalls.empty());
-  // By this question a client without quotas shows that it repeats evicted work (Q5).
-  auto lastUse = w.a.s().lastUseRequest();
-  lastUse.setIno(w.directory);
-  lastUse.send().wait(w.world.scope);
-  auto replay = rename();
-  EXPECT_FALSE(w.done(replay));
+  // The receiver of a mirror may pass the border.
+  logged(w, [&w](What what) {
+    what.initChangeOffsite().setSession(w.a.id);
+    MirrorInfo mirror{.directory = InodeId(w.file + 1), .id = 1, .everySec = 60, .keep = 1};
+    toWire(mirror, what.getChangeOffsite().initAddMirror());
+  });
+  auto passing = rename();
+  EXPECT_FALSE(w.done(passing));
   w.release(w.b, w.file, lease);
-  EXPECT_EQ(replay.wait(w.world.scope).getOutcome().getErr(), Errno::OK);
-  EXPECT_EQ(fromWire(w.hold(w.b, w.file).getAttr().getPolicy()), kThreeReplicas);
+  EXPECT_EQ(passing.wait(w.world.scope).getOutcome().getErr(), Errno::OK);
+  EXPECT_EQ(fromWire(w.hold(w.a, w.file).getAttr().getPolicy()), kThreeReplicas);
 }
 
 TEST(PolicyService, AFileThatLosesItsStrongestNameIsRecalled) {
@@ -244,17 +239,13 @@ TEST(PolicyService, AFileThatLosesItsStrongestNameIsRecalled) {
   EXPECT_EQ(w.a.seen.recalls.size(), 1U);
 }
 
-TEST(PolicyService, AnOlderMountGetsNoLeaseOnADirectoryUnderAPolicy) {
+TEST(PolicyService, TheLeaseOnANewDirectoryNamesItsPolicy) {
   PolicyCalls w;
   w.set(w.directory, kThreeReplicas);
-  auto mkdir = [&w](Client& c, uint64_t parent, const char* name) {
-    return w.apply(c, creating(parent, name, schema::Kind::DIRECTORY)).wait(w.world.scope);
-  };
-  EXPECT_FALSE(mkdir(w.b, w.directory, "older").hasGrant());
-  EXPECT_TRUE(mkdir(w.b, 1, "outside").hasGrant());
-  auto current = mkdir(w.a, w.directory, "current");
-  EXPECT_TRUE(current.hasGrant());
-  EXPECT_EQ(fromWire(current.getAttr().getPolicy()), kThreeReplicas);
+  auto reply =
+      w.apply(w.a, creating(w.directory, "new", schema::Kind::DIRECTORY)).wait(w.world.scope);
+  EXPECT_TRUE(reply.hasGrant());
+  EXPECT_EQ(fromWire(reply.getAttr().getPolicy()), kThreeReplicas);
 }
 
 TEST(PolicyService, IdsNeedAPolicyThatADirectoryOrAnOpenFileHas) {

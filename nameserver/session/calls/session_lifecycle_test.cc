@@ -10,14 +10,15 @@ struct LifecycleAlone : LeaseLayer {
 
   Outcome<SessionLifecycle::Attached> attach(const RpcCaller& peer = {}) {
     auto params = make<schema::NameServer::AttachParams>();
+    fillHello(params);
     params.setSession(kSessionA.value);
     params.setFresh(true);
     return lifecycle.attach(1, peer, params, make<schema::NameServer::AttachResults>())
         .wait(world.scope);
   }
 
-  SessionLifecycle lifecycle{env.clock, queries, replicator, cluster, stamper,
-                             table,     holders, leases,     caches};
+  SessionLifecycle lifecycle{env.clock, queries, replicator, cluster,
+                             stamper,   table,   leases,     caches};
 };
 
 TEST(SessionLifecycle, AReattachNeedsAReclaimAndOnlyItCanEndTheSession) {

@@ -66,7 +66,7 @@ TEST(CommandPipeline, ProposesCommandsForOneNameOneAtATimeEvenIfTheirCallersLeav
 
 TEST(CommandProposer, DropsACommandWhoseSessionEndsDuringTheInvalidation) {
   Rig<PipelineAlone> r;
-  r.caches.watches().attached(kSessionB, 1, {});  // it never answers
+  r.caches.watches().attached(kSessionB, 1);  // it never answers
   r.caches.watches().renewed(kSessionB);
   ASSERT_TRUE(r.caches.watches().mayKeep(kSessionB, kRootInode));
   auto applied = r.apply(r.connect(r.a), r.createG(r.a));
@@ -84,7 +84,7 @@ TEST(CommandReplies, ARetriedCreateGetsNoLeaseOnAFileThatAnotherClientCaches) {
   EXPECT_TRUE(r.reply.hasGrant());
   InodeId ino(r.reply.getAttr().getIno());
   r.release(kSessionA, ino);
-  r.caches.watches().attached(kSessionB, 1, {});
+  r.caches.watches().attached(kSessionB, 1);
   ASSERT_TRUE(r.caches.watches().mayKeep(kSessionB, ino));
   ASSERT_EQ(r.finish(r.apply(a, params)), Errno::OK);
   EXPECT_EQ(r.reply.getAttr().getIno(), ino.value);

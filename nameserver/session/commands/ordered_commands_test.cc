@@ -18,7 +18,6 @@ struct Ordered : World {
     auto made = directory(a, "own");
     own = made.getOutcome().getIno();
     EXPECT_EQ(made.getGrant().getLease(), schema::Lease::EXCLUSIVE);
-    granted(a, own, made.getGrant().getSequence());
     auto request = a.s().allotRequest();
     request.setInodes(64);
     auto answer = request.send().wait(world.scope);
@@ -27,6 +26,7 @@ struct Ordered : World {
   }
   Errno attachAs(Client& c) {
     auto request = sessions->nameServer(c.id * 1000).attachRequest();
+    fillHello(request);
     request.setSession(c.id);
     request.setFresh(true);
     request.setRemembers(1);

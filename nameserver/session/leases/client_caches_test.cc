@@ -8,7 +8,7 @@ namespace {
 TEST(ClientCaches, InvalidatesWhatItAllowedAndAllowsNothingThatAnotherHolds) {
   Rig<LeaseLayer> r;
   r.connect(r.a);
-  r.caches.watches().attached(kSessionA, 1, {});
+  r.caches.watches().attached(kSessionA, 1);
   auto attr = *r.queries.getattr(kFileF);
   EXPECT_TRUE(r.caches.allowAttributes(kSessionA, attr));
   auto change = r.caches.watches().begin({{kFileF, "", false}}, kSessionB);

@@ -62,13 +62,13 @@ struct SuspensionLayer : LeaseLayer {
 };
 
 TEST(LeaseService, ASuspendedFileIsReservedThoughNobodyWaitsAndLoggedOnceTheFormatAllows) {
-  Rig<SuspensionLayer> r;
+  Rig<SuspensionLayer> r({.sessions = {}, .holders = {}, .format = kServedFormatMin});
   auto caller = r.connect(r.a);
   r.hold(kSessionA, kFileF);
   r.sendRelease(caller, r.leases.table().sequence(kFileF), true);
   EXPECT_TRUE(r.keepsOthersOut());
   EXPECT_FALSE(r.isLogged());
-  r.commit([](auto what) { what.setRaiseFormat(kNameStoreFormat); });
+  r.raiseFormat(kNameStoreFormat);
   EXPECT_TRUE(r.isLogged());
   r.hold(kSessionA, kFileF);
   EXPECT_TRUE(r.isLogged());  // the reply with the grant may be lost
@@ -130,7 +130,6 @@ TEST(LeaseService, TheEndOfALeaseFromAnEarlierTermMovesTheDataVersion) {
 
 TEST(LeaseService, AnOlderDataVersionNeverLooksNewer) {
   Rig<LeaseLayer> r({{kSessionA}, std::vector<Holder>{}});
-  r.commit([](auto what) { what.setRaiseFormat(kNameStoreFormat); });
   std::vector<schema::DataVersion::Builder> told;
   auto describe = [&]() {
     auto now = r.make<schema::DataVersion>();

@@ -40,8 +40,8 @@ struct Clients {
       [this](InodeId file) { return directories.contains(file) ? directories[file] : InodeId(); }};
 
   Clients() {
-    watches.attached(kFirst, 1, {});
-    watches.attached(kSecond, 1, {});
+    watches.attached(kFirst, 1);
+    watches.attached(kSecond, 1);
   }
   kj::Own<Watches::Change> change(InodeId ino, SessionId by) {
     return watches.begin({{ino, "", false}}, by);
@@ -55,18 +55,15 @@ struct Clients {
 
 TEST(Watches, ADirectoryStaysWatchedWhileOnlyNamesAreDropped) {
   const InodeId directory(7), other(8);
-  for (bool dropsNames : {false, true}) {
-    Clients c;
-    c.watches.attached(kSecond, 2, {dropsNames});
-    ASSERT_TRUE(c.watches.mayKeep(kSecond, directory) && c.watches.mayKeep(kSecond, other));
-    c.waitedMs(c.watches.begin({{directory, "name"}}, kFirst));
-    EXPECT_EQ(c.entries, dropsNames ? 1U : 0U);
-    EXPECT_EQ(c.watches.watchedBy(kSecond, directory), dropsNames);
-    c.dropped = {directory, other};
-    c.waitedMs(c.watches.begin({{directory, "name"}}, kFirst));
-    EXPECT_FALSE(c.watches.watchedBy(kSecond, directory));
-    EXPECT_TRUE(c.watches.watchedBy(kSecond, other));
-  }
+  Clients c;
+  ASSERT_TRUE(c.watches.mayKeep(kSecond, directory) && c.watches.mayKeep(kSecond, other));
+  c.waitedMs(c.watches.begin({{directory, "name"}}, kFirst));
+  EXPECT_EQ(c.entries, 1U);
+  EXPECT_TRUE(c.watches.watchedBy(kSecond, directory));
+  c.dropped = {directory, other};
+  c.waitedMs(c.watches.begin({{directory, "name"}}, kFirst));
+  EXPECT_FALSE(c.watches.watchedBy(kSecond, directory));
+  EXPECT_TRUE(c.watches.watchedBy(kSecond, other));
 }
 
 TEST(Watches, WhoWasToldForgetsFirstAndWhoChangesItDoesSoItself) {
@@ -88,11 +85,8 @@ TEST(Watches, WhoWasToldForgetsFirstAndWhoChangesItDoesSoItself) {
   EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
 }
 
-constexpr Watches::Abilities kCurrent{.dropsNames = true, .takesAccessTimes = true};
-
 TEST(Watches, M8ADirectoryStandsForAnyNumberOfFiles) {
   Clients c;
-  c.watches.attached(kSecond, 2, kCurrent);
   c.directories[kFile] = kDirectory;
   ASSERT_TRUE(c.watches.mayKeepFile(kSecond, kFile));
   c.watches.watchFilesOf(kSecond, kDirectory);
@@ -114,7 +108,6 @@ TEST(Watches, M8ADirectoryStandsForAnyNumberOfFiles) {
 TEST(Watches, M8WhoMovesAFileStillWatchesIt) {
   // Also once more files have changed than are remembered.
   Clients c;
-  c.watches.attached(kSecond, 2, kCurrent);
   c.directories[kFile] = kDirectory;
   c.watches.watchFilesOf(kSecond, kDirectory);
   EXPECT_FALSE(c.change(kFile, kSecond)->waits());
@@ -127,7 +120,6 @@ TEST(Watches, M8WhoMovesAFileStillWatchesIt) {
 TEST(Watches, M8ANewFileIsWatchedOnlyByWhoWasToldOfIt) {
   for (bool isTold : {false, true}) {
     Clients c;
-    c.watches.attached(kSecond, 2, kCurrent);
     c.watches.watchFilesOf(kSecond, kDirectory);
     auto create = c.watches.begin({{kDirectory, "name"}}, kFirst);
     c.directories[kFile] = kDirectory;
@@ -140,7 +132,7 @@ TEST(Watches, M8ANewFileIsWatchedOnlyByWhoWasToldOfIt) {
 TEST(Watches, M8TooManyDirectoriesDropEverythingUnlessTheCacheIsLarge) {
   for (size_t cachedMax : {size_t{0}, 8 * kWatchesMax}) {
     Clients c;
-    c.watches.attached(kSecond, 2, {true, true, cachedMax});
+    c.watches.attached(kSecond, 2, cachedMax);
     for (uint64_t i = 1; i <= kWatchesMax; ++i) c.watches.watchFilesOf(kSecond, InodeId(i));
     c.world.scope.poll();
     EXPECT_EQ(c.told.size(), cachedMax == 0 ? 1U : 0U);
@@ -150,7 +142,6 @@ TEST(Watches, M8TooManyDirectoriesDropEverythingUnlessTheCacheIsLarge) {
 
 TEST(Watches, M11AccessTimesAreAnnouncedUntilAClientFallsBehind) {
   Clients c;
-  c.watches.attached(kSecond, 2, kCurrent);
   c.answers = false;
   auto accesses = c.watches.beginAccesses({{kFile, "", false}}, kFirst);
   EXPECT_TRUE(c.watches.mayKeep(kSecond, kFile));
@@ -164,14 +155,14 @@ TEST(Watches, M11AccessTimesAreAnnouncedUntilAClientFallsBehind) {
   EXPECT_TRUE(c.told[0].second.empty());
 }
 
-TEST(Watches, M11AccessTimesKeepOnlyOthersFromCaching) {
+TEST(Watches, M11AccessTimesKeepNobodyFromCaching) {
   Clients c;
   EXPECT_TRUE(c.watches.mayKeep(kSecond, kDirectory));
   auto accesses = c.watches.beginAccesses({{kDirectory, "", false}}, kFirst);
   c.world.wait(accesses->forgotten());
-  EXPECT_EQ(c.told.size(), 1u);
+  EXPECT_TRUE(c.told.empty());
   EXPECT_TRUE(c.watches.mayKeep(kFirst, kDirectory));
-  EXPECT_FALSE(c.watches.mayKeep(kSecond, kDirectory));
+  EXPECT_TRUE(c.watches.mayKeep(kSecond, kDirectory));
   auto other = c.change(kDirectory, kFirst);
   EXPECT_FALSE(c.watches.mayKeep(kFirst, kDirectory));
   other = nullptr;
@@ -217,12 +208,12 @@ TEST(Watches, WhoAttachesAgainHasForgottenAll) {
   c.answers = false;
   auto change = c.change(kFile, kFirst);
   auto forgotten = change->forgotten().eagerlyEvaluate(nullptr);
-  c.watches.attached(kSecond, 2, {});
+  c.watches.attached(kSecond, 2);
   EXPECT_TRUE(forgotten.poll(c.world.scope));
   EXPECT_EQ(c.watches.size(), 0u);
   EXPECT_TRUE(c.watches.overtaken(kSecond, 1));
   EXPECT_FALSE(c.watches.overtaken(kSecond, 3));
-  c.watches.attached(kSecond, 0, {});
+  c.watches.attached(kSecond, 0);
   EXPECT_FALSE(c.watches.mayKeep(kSecond, kDirectory));
 }
 

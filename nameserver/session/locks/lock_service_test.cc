@@ -81,27 +81,31 @@ TEST(LockService, BreaksNoLockThatHasChangedHands) {
 }
 
 TEST(LockService, ALiveHolderThatKeepsItsLockIsEvictedOnlyByForce) {
-  for (bool isOld : {false, true}) {
-    Rig<LocksAlone> r;
-    r.a.seen.knowsBreaks = !isOld;
-    ASSERT_EQ(r.finish(r.lock(r.connect(r.a), kFileF)), Errno::OK);
-    auto keepRenewing = [&r]() {
-      for (uint64_t ms = 0; ms < 2 * kSessionPeriodMs; ms += 1000) {
-        r.table.find(kSessionA)->heardMs = r.env.clock.bootMs();
-        r.world.pass(1000);
-      }
-    };
-    auto asked = r.breakLocks(kSessionA, r.firstLock(), false);
-    keepRenewing();
-    EXPECT_EQ(r.finish(kj::mv(asked)), isOld ? Errno::NOT_SUP : Errno::TIMED_OUT);
-    EXPECT_FALSE(r.isEvicted(kSessionA));
-    auto forced = r.breakLocks(kSessionA, r.firstLock(), true);
-    keepRenewing();
-    EXPECT_FALSE(r.done(forced));
-    r.fence();
-    EXPECT_EQ(r.finish(kj::mv(forced)), Errno::OK);
-    EXPECT_TRUE(r.locks.table().empty());
-  }
+  Rig<LocksAlone> r;
+  ASSERT_EQ(r.finish(r.lock(r.connect(r.a), kFileF)), Errno::OK);
+  auto keepRenewing = [&r]() {
+    for (uint64_t ms = 0; ms < 2 * kSessionPeriodMs; ms += 1000) {
+      r.table.find(kSessionA)->heardMs = r.env.clock.bootMs();
+      r.world.pass(1000);
+    }
+  };
+  auto asked = r.breakLocks(kSessionA, r.firstLock(), false);
+  keepRenewing();
+  EXPECT_EQ(r.finish(kj::mv(asked)), Errno::TIMED_OUT);
+  EXPECT_FALSE(r.isEvicted(kSessionA));
+  auto forced = r.breakLocks(kSessionA, r.firstLock(), true);
+  keepRenewing();
+  EXPECT_FALSE(r.done(forced));
+  r.fence();
+  EXPECT_EQ(r.finish(kj::mv(forced)), Errno::OK);
+  EXPECT_TRUE(r.locks.table().empty());
+}
+
+TEST(LockService, TheMarkThatOldMetadataHasOnInode0IsRemoved) {
+  Rig<LocksAlone> r({{kSessionA}, std::vector<Holder>{{InodeId(), kSessionA, true}}});
+  r.tasks->add(r.holders.run());
+  r.world.pass(10'000);
+  EXPECT_TRUE(r.queries.holders().empty());
 }
 
 TEST(LockService, BreakingEvictsAnUnresponsiveHolder) {

@@ -10,7 +10,6 @@ TEST(QuotaSurvey, AgreesWithTheFilesThatWereWrittenAndTakesShortSteps) {
   constexpr uint64_t kLimit = 1000, kAccessesMax = 12 * QuotaSurvey::kQuotasPerStep;
   PastWorld w(0);
   w.watch = false;
-  w.run([](auto d) { d.setRaiseFormat(kNameStoreFormat); });
   w.run([](auto d) {
     d.initSetQuota().setDirectory(kTop);
     d.getSetQuota().initLimit().setBytes(kLimit);

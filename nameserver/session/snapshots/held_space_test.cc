@@ -10,7 +10,6 @@ TEST(HeldSpace, CountsABlockWithVeryManyUsersExactlyAndInShortSteps) {
   constexpr uint64_t kCopies = 16384, kSize = TestWorld::kTestBlockBytes;
   PastWorld w(0);
   w.watch = false;
-  w.run([](auto d) { d.setRaiseFormat(kNameStoreFormat); });
   auto cloned = w.file(kTop, "cloned", kSize), single = w.file(kTop, "single", kSize);
   w.run([](auto d) {
     d.initChangeSnapshots().setDirectory(kTop);

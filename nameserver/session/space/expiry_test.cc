@@ -41,7 +41,6 @@ struct HybridHistory : PastWorld {
     watch = false;
     now = server->env.clock.wallTime();
     now.sec -= kHour;
-    run([](auto d) { d.setRaiseFormat(kNameStoreFormat); });
     auto ssd = run([](auto d) {
       auto node = d.initPutNode();
       toWire(Uuid{6, 6}, node.initUuid());

@@ -8,7 +8,7 @@ namespace {
 struct SpaceAlone : GrantLayer {
   using GrantLayer::GrantLayer;
 
-  TreeRequests requests{queries, replicator, {}};
+  TreeRequests requests{queries, replicator};
   OldDataMeter meter{env.clock, queries, {}};
   QuotaService quotaService{env, queries, stamper, barrier, ledger, quotas, requests, meter};
   TailTrimmer tails{env, queries, replicator, cluster, cluster, table, leases.table()};

@@ -110,22 +110,11 @@ TEST(AccessTimeHistories, M11ASecondWalkFetchesNothing) {
 }
 
 TEST(AccessTimeHistories, M11AListingIsCachedWhileItsAccessTimeIsInFlight) {
-  ReadTimes c;
+  ReadTimes c(7, false);
   auto handle = *c.get(c.vfs(1).opendir(c.home));
   ASSERT_TRUE(c.get(c.vfs(1).getattr(c.home)).ok());
-  // The update waits for the cache of an older client, which never answers.
-  struct Silent final : schema::Callback::Server {};
-  auto connection = c.get<kj::Own<Connection>>(c.dialTo());
-  auto door = connection->bootstrap().castAs<schema::NameDoor>();
-  auto attach = door.nameServerRequest().send().getNameServer().attachRequest();
-  attach.setSession(99);
-  attach.setFresh(true);
-  attach.setRemembers(1);
-  attach.setCallback(kj::heap<Silent>());
-  auto older = attach.send().getSession();
-  auto getattr = older.getattrRequest();
-  getattr.setIno(c.home.value);
-  ASSERT_TRUE(c.get(getattr.send().then([](auto&& reply) { return reply.getKeep().getAttr(); })));
+  // The update waits for the name server's disk.
+  c.machineOf(c.nameMachine(0)).disk.setDelayUs(10, 100, 2'000'000, 2'000'000);
   ASSERT_TRUE(c.get(c.vfs(1).readdir(c.home, handle, 0, 1, false)).ok());
   c.pass(700);
   ASSERT_EQ(c.statistics(1)["name"]["mutationsInFlight"], 1);

@@ -239,6 +239,7 @@ std::map<InodeId, std::set<std::string>> rawListTrees(RawSession& s,
   // In a session of its own, because only one that caches gets listings.
   struct Silent final : schema::Callback::Server {};
   auto attach = s.nameServer.attachRequest();
+  fillHello(attach);
   attach.setSession(s.id + 100);
   attach.setFresh(true);
   attach.setRemembers(1);

@@ -15,17 +15,13 @@ struct KeptPages : History {
   // Client 0 has "f" in its kernel's cache, and keeps it open. Client 1 has written it, and holds no lease.
   static constexpr uint32_t kBytes = 3 * 4096;
 
-  explicit KeptPages(uint32_t members, uint32_t stores = 2, bool finalized = true,
-                     uint64_t softTimeoutMs = 0)
+  explicit KeptPages(uint32_t members, uint32_t stores = 2, uint64_t softTimeoutMs = 0)
       : History({.stores = stores,
                  .clients = 3,
                  .replicas = static_cast<uint8_t>(stores),
                  .delaysNames = true,
                  .nameservers = members},
                 false) {
-    configureName = [finalized](uint32_t, NameServerOptions& options) {
-      options.newestFormat = finalized;
-    };
     configureClient = [softTimeoutMs](uint32_t, VfsOptions& options) {
       options.softTimeoutMs = softTimeoutMs;
     };
@@ -137,7 +133,7 @@ TEST(PageHistories, V6ASecondLockDoesNotOvertakeTheCheckOfTheFirst) {
 }
 
 TEST(PageHistories, V6AGrantedLockDoesNotTimeOutOnASoftMount) {
-  KeptPages c(3, 2, true, 800);
+  KeptPages c(3, 2, 800);
   c.overwriteAndCrash('b');
   EXPECT_EQ(c.get(c.lock(1, LockKind::READ)), Errno::OK);
 }
@@ -300,19 +296,6 @@ TEST(PageHistories, V13AGroupGrowsFromOneWhileALeaseIsHeld) {
   c.outlastRecords();
   c.changeLeader();
   EXPECT_TRUE(c.isKept('b'));
-}
-
-TEST(PageHistories, V13PagesStayOnlyOnceTheUpgradeIsFinalized) {
-  KeptPages c(3, 2, false);
-  c.changeLeader();
-  EXPECT_FALSE(c.isKept('a'));
-  ASSERT_TRUE(c.waitHealthy(60'000)) << c.trouble();
-  auto& manager = c.member(c.leader().value())->manager();
-  ASSERT_EQ(c.get<GroupAnswer>(manager.finalize(false)).err, Errno::OK);
-  c.changeLeader();
-  EXPECT_EQ(c.readCached(), c.all('a'));
-  c.changeLeader();
-  EXPECT_TRUE(c.isKept('a'));
 }
 
 TEST(PageHistories, V13ANewerDiskIsGivenUp) {

@@ -122,14 +122,6 @@ struct Watched : MixedHistory {
     for (auto block : blocks(files)) all.push_back(storesWith(block));
     return all;
   }
-  void createWithFormat(uint32_t format) {
-    configureName = [](uint32_t, NameServerOptions& options) { options.newestFormat = false; };
-    create();
-    auto command = dfs::newCommand(member(0)->replicator().clock().wallTime());
-    command->getRoot<schema::Command>().getDo().setRaiseFormat(format);
-    ASSERT_TRUE(done(10'000, member(0)->replicator().propose(kj::mv(command)).ignoreResult()));
-    ASSERT_EQ(KJ_ASSERT_NONNULL(member(0)->queries().cluster()).format, format);
-  }
 };
 
 TEST(ClassHistories, J2AnUpgradeMovesNothingUntilClassesAreTurnedOn) {
@@ -138,7 +130,6 @@ TEST(ClassHistories, J2AnUpgradeMovesNothingUntilClassesAreTurnedOn) {
   auto files = c.putMany(kRootInode, 40);
   ASSERT_TRUE(c.whereAre(files).contains("hs"));
   auto before = c.holders(files);
-  EXPECT_EQ(c.get<Errno>(c.commands.useClasses()), Errno::NOT_SUP);
 
   ASSERT_EQ(c.get<GroupAnswer>(c.member(0)->manager().finalize(false)).err, Errno::OK);
   c.pass(60'000);

@@ -259,21 +259,21 @@ TEST(PolicyHistories, J6AClientThatIgnoresPoliciesIsReported) {
   auto file = c.put(db, "f", 0);
   c.pass(5'000);
   ASSERT_FALSE(c.says("POLICY_NOT_MET"));
-  RawSession older(c, c.clientName(1), 1001);
-  ASSERT_EQ(older.acquire(file), Errno::OK);
-  auto allot = older.server.allotRequest();
+  RawSession faulty(c, c.clientName(1), 1001);
+  ASSERT_EQ(faulty.acquire(file), Errno::OK);
+  auto allot = faulty.server.allotRequest();
   allot.setBlocks(1);
-  auto answer = older.ask(allot);
+  auto answer = faulty.ask(allot);
   BlockId block(ChainId(answer.getRanges()[0].getChain()), answer.getRanges()[0].getFirst());
-  ASSERT_EQ(older.write(block, older.id), Errno::OK);
-  auto published = older.apply([&](What what) {
+  ASSERT_EQ(faulty.write(block, faulty.id), Errno::OK);
+  auto published = faulty.apply([&](What what) {
     what.initPublish().setIno(file.value);
     what.getPublish().setSize(4);
     toWire(RowInfo{0, block, 4, false}, what.getPublish().initRows(1)[0]);
   });
   ASSERT_EQ(published, Errno::OK);
-  EXPECT_EQ(rawRename(older, db, "f", kRootInode, "f"), Errno::X_DEV);
-  older.ask(older.server.endRequest());
+  EXPECT_EQ(rawRename(faulty, db, "f", kRootInode, "f"), Errno::X_DEV);
+  faulty.ask(faulty.server.endRequest());
   EXPECT_EQ(c.oracle.wrongNewBlocks().size(), 1U);
 
   ASSERT_TRUE(c.soon([&]() { return c.says("POLICY_NOT_MET"); }, 10));

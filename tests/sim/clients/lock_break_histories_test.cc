@@ -18,7 +18,7 @@ struct LockBreaking : GroupHistory {
     return vfs(i).lock(handle, wish, true, kj::NEVER_DONE).eagerlyEvaluate(nullptr);
   }
   Task<Errno> breakLocksOf(uint32_t pid) {
-    auto connection = co_await dialTo(nameAddress(leading()));
+    auto connection = co_await dialLeader();
     auto admin =
         connection->bootstrap().castAs<schema::NameDoor>().adminRequest().send().getAdmin();
     auto listed = co_await admin.locksRequest().send();

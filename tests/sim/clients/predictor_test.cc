@@ -73,6 +73,8 @@ struct Both {
     cluster.setRootMode(0777);
     cluster.setBlockBytes(kBlock);
     EXPECT_EQ(apply(message), Errno::OK);
+    message.initRoot<schema::Command>().getDo().setRaiseFormat(kNameStoreFormat);
+    EXPECT_EQ(apply(message), Errno::OK);
     cache.reset();
     cache.renewed(process->env.clock.bootMs(), 0);
   }
@@ -202,8 +204,6 @@ struct Both {
   void changePolicy() {
     auto ino = directory();
     capnp::MallocMessageBuilder message;
-    message.initRoot<schema::Command>().getDo().setRaiseFormat(kNameStoreFormat);
-    if (!queries.store().supports(Feature::STORAGE_CLASSES)) ASSERT_EQ(apply(message), Errno::OK);
     auto command = message.initRoot<schema::Command>();
     command.initCredentials().setCapabilities(~uint64_t(0));
     auto set = command.getDo().initSetPolicy();

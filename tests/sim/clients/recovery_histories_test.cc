@@ -9,10 +9,9 @@ namespace {
 struct Returning : History {
   InodeId home;  // owned by client 0
 
-  explicit Returning(bool newestFormat = true)
+  explicit Returning(uint32_t format = kNameStoreFormat)
       : History({.stores = 2, .clients = 2, .replicas = 2, .delaysNames = true}, false) {
-    configureName = [=](uint32_t, NameServerOptions& to) { to.newestFormat = newestFormat; };
-    create();
+    createWithFormat(format);
     home = get(vfs(0).mkdir(kRootInode, "home", 0755, {}))->ino;
     pass(3000);
     saved("first", "fetches inode numbers, and hears that the stores have room");
@@ -225,8 +224,8 @@ TEST(RecoveryHistories, AChangeThatKeepsSizeAndTimeIsAConflictToo) {
 }
 
 TEST(RecoveryHistories, UnsentNamesGiveWayToLaterWork) {
-  for (bool newestFormat : {true, false}) {
-    Returning c(newestFormat);
+  for (uint32_t format : {kNameStoreFormat, kServedFormatMin}) {
+    Returning c(format);
     auto kept = c.saved("kept", "old");
     EXPECT_TRUE(c.get(c.vfs(0).lookup(c.home, "kept")).ok());
     c.isolate(c.clientName(0));
@@ -244,8 +243,8 @@ TEST(RecoveryHistories, UnsentNamesGiveWayToLaterWork) {
 }
 
 TEST(RecoveryHistories, D5AFileWhoseTemporaryNameIsTakenKeepsItsMode) {
-  for (bool newestFormat : {true, false}) {
-    Returning c(newestFormat);
+  for (uint32_t format : {kNameStoreFormat, kServedFormatMin}) {
+    Returning c(format);
     c.isolate(c.clientName(0));
     ASSERT_TRUE(c.get(c.vfs(0).create(c.home, "tmp", 0644, O_RDWR | O_CREAT, {})).ok());
     ASSERT_EQ(c.get(c.vfs(0).rename(c.home, "tmp", c.home, "final", 0, {})), Errno::OK);

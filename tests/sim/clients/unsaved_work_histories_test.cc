@@ -1,4 +1,4 @@
-// What becomes of unsaved work that the cluster refuses (S8), and of an older mount's replay (D5).
+// What becomes of unsaved work that the cluster refuses (S8), and of a replay that no mount may send (D5).
 
 #include "fuse-client/vfs/local_copies.h"
 #include "fuse-client/vfs/offsite.h"
@@ -134,8 +134,8 @@ TEST(UnsavedWork, S8StoresIntoAMappingOutlastTheSession) {
 }
 
 Errno takeName(Restricted& c, bool renames, bool isReplayed) {
-  auto older = c.raw(1);
-  auto request = older->applying([&](What what) {
+  auto faulty = c.raw(1);
+  auto request = faulty->applying([&](What what) {
     if (!renames) {
       what.initUnlink().setParent(c.in.value);
       return what.getUnlink().setName(asBytes("f"));
@@ -147,11 +147,11 @@ Errno takeName(Restricted& c, bool renames, bool isReplayed) {
     rename.setToName(asBytes("g"));
   });
   request.getCommand().getCredentials().setAcknowledged(isReplayed);
-  auto answer = older->ask(request);
+  auto answer = faulty->ask(request);
   return answer.getErr() != Errno::OK ? answer.getErr() : answer.getOutcome().getErr();
 }
 
-TEST(UnsavedWork, D5TheNameServerRefusesAnOlderMountsReplayOfARemovalOrRename) {
+TEST(UnsavedWork, D5TheNameServerRefusesTheReplayOfARemovalOrRename) {
   for (bool isRestricted : {false, true}) {
     for (bool renames : {false, true}) {
       Restricted c;

@@ -1,8 +1,11 @@
 // Histories of failover in a group of name servers: what survives it, and how long it takes.
 
+#include "common/async/retry.h"
 #include "common/cluster/moment.h"
 #include "fuse-client/vfs/past.h"
+#include "storaged/new_store.h"
 #include "tests/sim/group_history.h"
+#include "tests/support/nameserver/hellos.h"
 
 namespace dfs {
 namespace {
@@ -179,29 +182,58 @@ TEST(GroupHistories, WithoutAQuorumCallsWaitAndStatusSaysWhy) {
   EXPECT_TRUE(c.servesWithin(3000));
 }
 
-TEST(GroupHistories, FollowersRelayOlderClientsAndSendThemOnWithoutALeader) {
+TEST(GroupHistories, AFollowerAnswersNotLeaderWhetherOrNotThereIsOne) {
   GroupHistory c;
   auto via = c.follower();
   auto connection = c.get<kj::Own<Connection>>(c.dialTo(c.nameAddress(via)));
-  auto attach = [&](bool fresh) {
-    auto door = connection->bootstrap().castAs<schema::NameDoor>();
-    auto request = door.nameServerRequest().send().getNameServer().attachRequest();
-    request.setSession(77);
-    request.setFresh(fresh);
-    return c.get<capnp::Response<schema::NameServer::AttachResults>>(request.send());
-  };
-  auto session = attach(true).getSession();
-  EXPECT_TRUE(c.done(100, session.renewRequest().send().ignoreResult()));
-  c.vanish(c.leading());
-  EXPECT_ANY_THROW(c.done(2000, session.renewRequest().send().ignoreResult()));
-  EXPECT_EQ(attach(false).getErr(), Errno::OK);
-  for (uint32_t i = 0; i < 3; ++i) {
-    if (i != via) c.killName(i);
+  auto door = connection->bootstrap().castAs<schema::NameDoor>();
+  for (bool hasLeader : {true, false}) {
+    auto attach = door.nameServerRequest().send().getNameServer().attachRequest();
+    fillHello(attach);
+    attach.setSession(77);
+    attach.setFresh(true);
+    auto refused = c.get<capnp::Response<schema::NameServer::AttachResults>>(attach.send(), 100);
+    EXPECT_EQ(refused.getErr(), Errno::NOT_LEADER) << hasLeader;
+    EXPECT_NE(std::string(refused.getLeader()), c.nameAddress(via));
+    auto enroll = door.registryRequest().send().getRegistry().registerRequest();
+    fillHello(enroll);
+    EXPECT_EQ(
+        c.get<capnp::Response<schema::Registry::RegisterResults>>(enroll.send(), 100).getErr(),
+        Errno::NOT_LEADER);
+    for (uint32_t i = 0; i < 3; ++i) {
+      if (i != via) c.killName(i);
+    }
+    c.pass(2000);
   }
-  c.pass(2000);
-  auto refused = attach(false);
-  EXPECT_EQ(refused.getErr(), Errno::NOT_LEADER);
-  EXPECT_NE(std::string(refused.getLeader()), c.nameAddress(via));
+}
+
+TEST(GroupHistories, ANewMountAndAnEmptyStoreFindTheLeaderFromAFollowersAddress) {
+  GroupHistory c;
+  std::vector<std::string> follower{c.nameAddress(c.follower())};
+  c.configureClient = [&follower](uint32_t, VfsOptions& to) { to.nameservers = follower; };
+  c.configureStore = [&follower](StorageOptions& to) { to.nameserver = follower; };
+  ASSERT_TRUE(c.done(60'000, c.vfs(1).detach()));
+  c.killClient(1);
+  c.client(1).remembered = {};
+  c.startClient(1);
+  {
+    auto process = c.machineOf("empty").process("/store");
+    NewStoreQuestion question{
+        .name = "empty", .host = "empty", .word = "", .nameservers = follower};
+    EXPECT_EQ(c.get<NewStore>(mayBeginStore(process->env, question)), NewStore::MAY_BEGIN);
+  }
+  auto added = c.addStore();
+  ASSERT_TRUE(c.passUntil([&]() { return c.client(1).attached && c.store(added).ready(); }, 5000));
+  c.save(1, "f");
+  c.expectSaved(0, "f");
+}
+
+TEST(GroupHistories, N7ACallerThatAMemberOfThePreviousReleaseRelaysMayTryAgain) {
+  GroupHistory c;
+  auto connection = c.get<kj::Own<Connection>>(c.dialLeader());
+  auto request = connection->bootstrap().castAs<schema::NameDoor>().obsoleteRelayedRequest();
+  auto failure = c.get(attempt(request.send().ignoreResult()));
+  EXPECT_TRUE(mayRetry(KJ_ASSERT_NONNULL(failure)));
 }
 
 TEST(GroupHistories, MountsAndStoresStartWhileTheirOnlyConfiguredNameServerIsDown) {

@@ -15,18 +15,17 @@ Task<GroupAnswer> recover(GroupHistory& c, uint32_t i) {
 
 TEST(GroupHistories, OneGrowsToThreeWhileItsMountsKeepWhatTheyHold) {
   GroupHistory c(1, false);
-  c.createWithOlderFormat();
+  c.createWithFormat(kServedFormatMin);
   auto made = c.make(0, "f");
   auto other = c.open(1, "f");
   ASSERT_EQ(c.get(c.locking(0, made.opened.handle, false)), Errno::OK);
-  EXPECT_LT(c.statusOf(0)["group"]["format"], firstFormatWith(Feature::GROUPS));
   c.addName();
   c.expectWhole();
   EXPECT_EQ(c.statusOf(0)["group"]["voters"], 1);
   EXPECT_TRUE(c.says(0, "NO_FAILOVER"));
   c.addName();
   c.expectWhole();
-  EXPECT_EQ(c.statusOf(0)["group"]["format"], firstFormatWith(Feature::GROUPS));
+  EXPECT_EQ(c.statusOf(0)["group"]["format"], kServedFormatMin);
   c.isolate(c.clientName(0));
   c.vanish(0);
   EXPECT_TRUE(c.servesWithin(3500));
@@ -263,15 +262,17 @@ TEST(GroupHistories, ATieBreakerHandsLeadershipOn) {
 
 TEST(GroupHistories, AnOlderNameServerCannotJoinAndFinalizeRaisesTheFormat) {
   GroupHistory c(1, false);
-  c.createWithOlderFormat();
-  c.configureName = [](uint32_t, NameServerOptions& options) { options.log.format = 4; };
+  c.createWithFormat(kServedFormatMin);
+  c.configureName = [](uint32_t, NameServerOptions& options) {
+    options.log.format = kServedFormatMin - 1;
+  };
   c.addName();
   c.pass(500);
   ASSERT_EQ(c.unexpectedEnds.size(), 1u);
   EXPECT_NE(std::exchange(c.unexpectedEnds, {})[0].find("install a newer DFS"), std::string::npos);
   c.killName(1);
   EXPECT_EQ(c.ask(c.manager().finalize(true)).err, Errno::OK);
-  EXPECT_LT(c.statusOf(0)["group"]["format"], firstFormatWith(Feature::GROUPS));
+  EXPECT_EQ(c.statusOf(0)["group"]["format"], kServedFormatMin);
   EXPECT_EQ(c.ask(c.manager().finalize(false)).err, Errno::OK);
   EXPECT_EQ(c.statusOf(0)["group"]["format"], kNameStoreFormat);
 }

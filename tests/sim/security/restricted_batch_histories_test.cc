@@ -254,7 +254,6 @@ TEST(RestrictedBatches, A22OnlyRootSquashAloneWritesBehind) {
   }
   c.restrict({.rootSquash = true});
   EXPECT_TRUE(c.squashedSession()->takesOrdered);
-  EXPECT_FALSE(c.raw(1)->takesOrdered) << "an older client would predict root as the owner";
 }
 
 TEST(RestrictedBatches, A22ABatchIsSquashedAndMakesNoPrivileges) {

@@ -99,6 +99,7 @@ TEST(RestrictedHistories, AMachineHasABoundedNumberOfSessions) {
   size_t started = 2;
   for (uint64_t i = 0; i < kSessionsPerRestrictedMachineMax + 10; ++i) {
     auto request = s->nameServer.attachRequest();
+    fillHello(request);
     request.setSession(100'000 + i);
     request.setFresh(true);
     all.add(request.send().then([&](auto&& answer) { started += answer.getErr() == Errno::OK; }));

@@ -2,6 +2,7 @@
 
 #include "nameserver/backup/dump.h"
 #include "tests/sim/secure_history.h"
+#include "tests/support/nameserver/hellos.h"
 #include "tools/restore/restore.h"
 
 #include <capnp/dynamic.h>
@@ -230,6 +231,7 @@ TEST(Security, OnlyItsMachineTakesOrEndsASession) {
   for (auto session : sessions) {
     for (bool fresh : {false, true}) {
       auto attach = names.attachRequest();
+      fillHello(attach);
       attach.setSession(session.value);
       attach.setFresh(fresh);
       EXPECT_EQ(c.send(kj::mv(attach)).getErr(), Errno::STALE);

@@ -33,7 +33,7 @@ struct ThinImage : History {
     }
   }
   void setReplicas(uint8_t count) {
-    auto connection = get<kj::Own<Connection>>(dialTo());
+    auto connection = get<kj::Own<Connection>>(dialLeader());
     auto door = connection->bootstrap().castAs<schema::NameDoor>();
     auto request = door.adminRequest().send().getAdmin().orderRequest();
     request.setOrder(schema::Admin::Order::SET_REPLICAS);

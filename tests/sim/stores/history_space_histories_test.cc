@@ -30,7 +30,7 @@ struct StoresWithTrash : History {
 
   uint64_t trashBytes() { return member(0)->queries().store().past().bytes; }
   AdminReply order(Order what, bool force) {  // for three replicas, or about the first store
-    auto connection = get<kj::Own<Connection>>(dialTo());
+    auto connection = get<kj::Own<Connection>>(dialLeader());
     auto door = connection->bootstrap().castAs<schema::NameDoor>();
     auto request = door.adminRequest().send().getAdmin().orderRequest();
     request.setOrder(what);

@@ -3,7 +3,6 @@
 #include "fuse-client/vfs/quotas.h"
 #include "tests/sim/block_history.h"
 #include "tests/sim/cluster_check.h"
-#include "tests/sim/group_history.h"
 #include "tests/sim/restricted_history.h"
 
 namespace dfs {
@@ -145,24 +144,29 @@ TEST(HoleHistories, Q9ASyncedWriteIntoAHoleNeedsNoCommitAndSurvivesItsWriter) {
   EXPECT_EQ(f.units(), 2U);
 }
 
-TEST(HoleHistories, Q9FinalizeReachesStoresAndMountsAndFindsOldHoles) {
-  GroupHistory c(3, false);
-  c.createWithOlderFormat();
-  ThinFile f{c}, later{c, "later"};
+TEST(HoleHistories, Q9ANewLeaderFindsTheHolesOfAFileFromBeforeFormat9) {
+  Restricted c(3);
+  ThinFile f{c};
   f.write(100);
+  EXPECT_EQ(f.units(), 1U);
+  // The rows of such a file record no holes.
+  auto raw = c.raw(0);
+  ASSERT_EQ(raw->acquire(f.ino), Errno::OK);
+  RowInfo row{0, raw->firstBlock(f.ino), 101 * kHoleUnit, false};
+  auto publish = [&](What what) {
+    what.initPublish().setIno(f.ino.value);
+    what.getPublish().setTellsHoles(true);
+    toWire(row, what.getPublish().initRows(1)[0]);
+  };
+  ASSERT_EQ(raw->apply(publish), Errno::OK);
+  raw->ask(raw->server.endRequest());
   EXPECT_EQ(f.units(), 101U);
-  EXPECT_EQ(c.ask(c.manager().finalize(false)).err, Errno::OK);
-  c.pass(1000);
-  EXPECT_EQ(later.change(SpaceChange::ALLOCATE, 50, 30), Errno::OK);
-  EXPECT_EQ(later.units(), 30U);
-  EXPECT_EQ(c.statistics(0)["stores"]["bytesWritten"], kHoleUnit);
-  c.killName(c.leading());
+  c.killName(c.leader().value());
   c.pass(35'000);
   EXPECT_EQ(f.units(), 1U);
-  EXPECT_EQ(later.units(), 30U);
 }
 
-TEST(HoleHistories, Q9WritesOfOlderAndOfLyingMountsAreCounted) {
+TEST(HoleHistories, Q9WritesOfALyingMountAreCounted) {
   Restricted c;
   ThinFile f{c};
   for (auto unit : {1, 2, 1023}) f.write(unit);
@@ -171,21 +175,22 @@ TEST(HoleHistories, Q9WritesOfOlderAndOfLyingMountsAreCounted) {
   c.restrict({.path = "/in"});
   c.pass(25'000);  // until no scan is due
   auto units = [&]() { return c.member(0)->queries().getattr(f.ino)->allocated / kHoleUnit; };
-  for (uint32_t client : {0, 1}) {
-    auto raw = c.raw(client);
+  // It first says nothing about holes, and then claims that the block has only holes.
+  for (uint32_t round : {0, 1}) {
+    auto raw = c.raw(1);
     ASSERT_EQ(raw->acquire(f.ino), Errno::OK);
     RowInfo row{0, raw->firstBlock(f.ino), kBlockBytes, false};
-    if (client == 1) row.holes = HoleMap(~UnitSet());
+    if (round == 1) row.holes = HoleMap(~UnitSet());
     auto publish = [&](What what) {
       what.initPublish().setIno(f.ino.value);
-      what.getPublish().setTellsHoles(client == 1);
+      what.getPublish().setTellsHoles(round == 1);
       toWire(row, what.getPublish().initRows(1)[0]);
     };
     ASSERT_EQ(raw->apply(publish), Errno::OK);
-    EXPECT_EQ(units(), 3 + client);
-    fillUnitUntold(*raw, row.block, 10 + client);
+    EXPECT_EQ(units(), 3 + round);
+    fillUnitUntold(*raw, row.block, 10 + round);
     c.pass(18'000);
-    EXPECT_EQ(units(), 4 + client);
+    EXPECT_EQ(units(), 4 + round);
   }
 }
 
@@ -217,24 +222,26 @@ TEST(HoleHistories, Q9FarOverAQuotaOnlyTrustedMountsWriteSparseFiles) {
   ThinFile f{c};
   f.write(100);
   auto dense = c.put(c.in, "dense", "x");
-  auto older = c.raw(0);
+  c.move(kRootInode, "thin", c.in);
+  c.restrict({.path = "/in"});
+  auto trusted = c.raw(0);
   auto large = c.put(c.in, "large", "x");
-  ASSERT_EQ(older->acquire(large), Errno::OK);
+  ASSERT_EQ(trusted->acquire(large), Errno::OK);
   for (uint64_t index = 1; index <= kReservedBytesMax / kBlockBytes; ++index) {
-    auto allot = older->server.allotRequest();
+    auto allot = trusted->server.allotRequest();
     allot.setBlocks(1);
-    auto answer = older->ask(allot);
+    auto answer = trusted->ask(allot);
     BlockId block(ChainId(answer.getRanges()[0].getChain()), answer.getRanges()[0].getFirst());
-    older->apply([&](What what) {
+    trusted->apply([&](What what) {
       what.initPublish().setIno(large.value);
       what.getPublish().setSize((index + 1) * kBlockBytes);
       toWire(RowInfo{index, block, kBlockBytes, false}, what.getPublish().initRows(1)[0]);
     });
   }
   ASSERT_EQ(c.get(c.vfs(0).quotas().set(kRootInode, {1}, {})), Errno::OK);
-  older = c.raw(0);
-  EXPECT_EQ(older->acquire(f.ino), Errno::QUOTA);
-  EXPECT_EQ(older->acquire(dense), Errno::OK);
+  auto restricted = c.raw(1);
+  EXPECT_EQ(restricted->acquire(f.ino), Errno::QUOTA);
+  EXPECT_EQ(restricted->acquire(dense), Errno::OK);
   EXPECT_EQ(f.write(100), Errno::OK);
 }
 

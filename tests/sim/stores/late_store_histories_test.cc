@@ -292,7 +292,7 @@ TEST(LateStores, GivingUpTheDiskThatResumedKeepsTheRecordOfTheLatecomer) {
 
 TEST(LateStores, ANewLeaderKnowsOfTheVersionsOnAStoreThatIsDown) {
   for (auto order : {Order::GIVE_UP_DISK, Order::REMOVE}) {
-    for (uint32_t format : {kNameStoreFormat, firstFormatWith(Feature::SAFETY_RECORDS) - 1}) {
+    for (uint32_t format : {kNameStoreFormat, kServedFormatMin}) {
       LateStoreHistory c(2, 2, 1, format);
       c.loseOverwriteAndResume();
       c.returnOfSound();

@@ -1,6 +1,6 @@
 // Stores stop one after another, and the last one does not return (C13).
 
-#include "tests/sim/group_history.h"
+#include "tests/sim/history.h"
 
 namespace dfs {
 namespace {
@@ -74,15 +74,6 @@ TEST(ShutdownHistories, AnOlderCopyOfADiskThatWasGivenUpIsNotUpToDate) {
     c.pass(5'000);
   }
   for (int n = 0; n < 20; ++n) c.expectSaved(1, std::to_string(n));
-}
-
-TEST(ShutdownHistories, NoChainIsReadOnlyWhileAnOlderNameServerMayLead) {
-  GroupHistory c(3, false);
-  c.createWithOlderFormat(firstFormatWith(Feature::SNAPSHOTS));
-  c.stopStore(0);
-  c.pass(5'000);
-  auto now = c.member(c.leading())->queries().view();
-  EXPECT_TRUE(std::ranges::none_of(now.chains, [](auto& one) { return one.second.isReadOnly(); }));
 }
 
 TEST(ShutdownHistories, NoOrderOfStopsAndStartsShowsAnOutdatedReplica) {

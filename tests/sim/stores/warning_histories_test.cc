@@ -47,7 +47,7 @@ TEST(AgreedProtection, H15ACodeThatLosesAZoneIsAWarningUntilItIsAccepted) {
 
 TEST(AgreedProtection, ReplicasThatGatherOnOneMachineAreAWarningThatFinalizingRecords) {
   History c({.stores = 3, .replicas = 2, .storesPerHost = 2}, false);
-  c.createWithFormat(firstFormatWith(Feature::SAFETY_RECORDS) - 1);
+  c.createWithFormat(kServedFormatMin);
   c.save(0, "file");
   c.killStore(2);
   ASSERT_EQ(c.get<Errno>(c.commands.order(2, StoreOrder::REMOVE)), Errno::OK);

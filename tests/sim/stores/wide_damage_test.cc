@@ -47,7 +47,7 @@ struct WideDamage : History {
   }
   void scrub(uint32_t store) { ASSERT_TRUE(done(10'000, commands.scrub(store))); }
   void setReplicas(uint8_t count) {
-    auto connection = get<kj::Own<Connection>>(dialTo());
+    auto connection = get<kj::Own<Connection>>(dialLeader());
     auto door = connection->bootstrap().castAs<schema::NameDoor>();
     auto request = door.adminRequest().send().getAdmin().orderRequest();
     request.setOrder(schema::Admin::Order::SET_REPLICAS);

@@ -195,41 +195,6 @@ TEST(QuotaHistories, Q5ARestrictedClientThatReservesNothingIsStopped) {
   EXPECT_EQ(blocks - 1, 2 * kReservedBytesMax / kBlockBytes) << "for its two sessions";
 }
 
-TEST(QuotaHistories, Q5OlderClientsAreRefusedBeforeTheyWrite) {
-  Restricted c;
-  auto file = c.put(c.in, "f", "x"), full = c.put(c.out, "f", "x");
-  c.get(c.vfs(0).quotas().set(c.in, {kQuotaBytes}, {}));
-  c.get(c.vfs(0).quotas().set(c.out, {1}, {}));
-  c.restrict({.path = "/in"});
-  auto trusted = c.raw(0), restricted = c.raw(1);
-  for (auto* older : {trusted.get(), restricted.get()})
-    ASSERT_EQ(older->attach(++c.sessions, true, {}, /*reservesQuota=*/false), Errno::OK);
-  EXPECT_EQ(restricted->acquire(file), Errno::QUOTA);
-  EXPECT_EQ(trusted->acquire(file), Errno::OK);
-  EXPECT_EQ(trusted->acquire(full), Errno::QUOTA);
-}
-
-TEST(QuotaHistories, Q5AnOlderClientRecoversItsWorkIntoAFullQuota) {
-  Restricted c;
-  auto file = c.put(c.in, "f", "x");
-  c.get(c.vfs(0).quotas().set(c.in, {1, 1}, {}));
-  auto older = c.raw(0);
-  auto create = [&](const char* name) {
-    return older->apply([&](What what) { fillCreate(what, c.in, name); });
-  };
-  older->id = ++c.sessions;
-  ASSERT_EQ(older->attach(older->id, true, older->attachedAt, /*reservesQuota=*/false), Errno::OK);
-  EXPECT_EQ(older->acquire(file), Errno::OK);
-  for (int second = 0; second < 31; ++second) {
-    c.pass(1000);
-    older->ask(older->server.renewRequest());
-  }
-  EXPECT_EQ(older->acquire(file), Errno::QUOTA);
-  EXPECT_EQ(create("new"), Errno::QUOTA);
-  older->about(older->server.lastUseRequest(), file);
-  EXPECT_EQ(create("f.recovered"), Errno::OK);
-}
-
 TEST(QuotaHistories, Q4AClientHasOneReservationInAQuotaWhicheverInodesItNames) {
   Restricted c;
   c.get(c.vfs(0).quotas().set(kRootInode, {2 * kReservedBytesMax}, {}));
@@ -244,19 +209,6 @@ TEST(QuotaHistories, Q4AClientHasOneReservationInAQuotaWhicheverInodesItNames) {
   request.setQuota(kRootInode.value);
   request.setNeededBytes(kQuotaBytes);
   EXPECT_EQ(other->ask(request).getGranted().getBytes(), kQuotaBytes);
-}
-
-TEST(QuotaHistories, N7TheFirstQuotaWaitsForTheLastMembersUpgrade) {
-  GroupHistory c(3, false);
-  c.createWithOlderFormat(firstFormatWith(Feature::SECURITY));
-  c.save(0, "four");
-  EXPECT_EQ(c.get(c.vfs(0).quotas().set(kRootInode, {100}, {})), Errno::NOT_SUP);
-  c.configureName = nullptr;
-  c.killName(2);
-  c.startName(2);
-  c.expectWhole();
-  EXPECT_EQ(c.get(c.vfs(0).quotas().set(kRootInode, {100}, {})), Errno::OK);
-  EXPECT_EQ(c.get(c.vfs(0).statfs(kRootInode))->bytesFree, 96U);
 }
 
 }  // namespace

@@ -11,17 +11,14 @@ namespace {
 constexpr int64_t kYearSec = int64_t{365} * 86'400;
 
 struct Retention : History {
-  explicit Retention(uint32_t members = 1, bool newestFormat = true)
+  explicit Retention(uint32_t members = 1)
       : History({.stores = 1,
                  .clients = 3,
                  .replicas = 1,
                  .storeDiskBytes = 160U << 20,
                  .nameservers = members},
                 false) {
-    configureName = [newestFormat](uint32_t, NameServerOptions& options) {
-      options.keepGraceSec = 120;
-      options.newestFormat = newestFormat;
-    };
+    configureName = [](uint32_t, NameServerOptions& options) { options.keepGraceSec = 120; };
     create();
     keep(7, 60);
   }
@@ -78,9 +75,9 @@ struct Retention : History {
 };
 
 TEST(RetentionHistories, P8NoClockJumpExpiresHistoryButRunningTimeDoes) {
-  for (auto [members, newestFormat] : {std::pair(1U, true), {3U, true}, {1U, false}}) {
-    SCOPED_TRACE(testing::Message() << members << " " << newestFormat);
-    Retention c(members, newestFormat);
+  for (uint32_t members : {1, 3}) {
+    SCOPED_TRACE(members);
+    Retention c(members);
     c.put(kRootInode, "f", 0);
     c.remove(kRootInode, "f");
     c.pass(8'000);

@@ -14,19 +14,19 @@ struct EarlierTerm {
   // What the replicated state has from the previous leader.
   std::vector<SessionId> sessions;
   std::optional<std::vector<Holder>> holders;
-  SessionId suspendedBy = {};  // it has writes to replay in "/f"; this raises the format
+  SessionId suspendedBy = {};  // it has writes to replay in "/f"
+  uint32_t format = kNameStoreFormat;
 };
 
 inline constexpr SessionId kSessionA(101), kSessionB(102);
 inline constexpr InodeId kFileF(2);  // every fixture has "/f"
 
 struct StoredState : Backend {
-  explicit StoredState(const EarlierTerm& earlier) : Backend(1) {
+  explicit StoredState(const EarlierTerm& earlier) : Backend(1, earlier.format) {
     commit([](auto what) { fillCreate(what, "f"); });
     for (auto id : earlier.sessions)
       commit([id](auto what) { what.initStartSession().setId(id.value); });
     if (earlier.suspendedBy) {
-      commit([](auto what) { what.setRaiseFormat(kNameStoreFormat); });
       commit([&earlier](auto what) {
         auto one = what.initNoteHolders().initAdded(1)[0];
         one.setIno(kFileF.value);

@@ -3,6 +3,7 @@
 
 #include "nameserver/cluster/cluster_parts.h"
 #include "tests/sim/world/world.h"
+#include "tests/support/nameserver/hellos.h"
 
 #include <gtest/gtest.h>
 
@@ -36,6 +37,7 @@ struct FakeState final : public ClusterState, public Replicator {
 
   FakeState() {
     now.version = 1;
+    now.format = kNameStoreFormat;
     now.cluster = {1, 2};
   }
   kj::Maybe<ClusterInfo> cluster() override {
@@ -103,9 +105,6 @@ struct FakeState final : public ClusterState, public Replicator {
       for (auto r : c.getSetProtection())
         protection[{r.getReplicas(), fromWire(r.getCode())}] = {r.getHostFailures(),
                                                                 r.getZoneFailures()};
-    } else if (c.isRaiseFormat()) {
-      now.format = c.getRaiseFormat();
-      now.version += 1;
     } else if (c.isReclaimed()) {
       for (auto b : c.getReclaimed().getBlocks()) freed.erase(BlockId(b));
     } else if (c.isTrim()) {
@@ -137,7 +136,7 @@ struct FakeState final : public ClusterState, public Replicator {
 struct Daemon {
   uint64_t uuid;
   uint64_t incarnation = 1;
-  std::vector<uint64_t> diskSaw;
+  std::vector<uint64_t> diskSaw;  // If it is empty, the disk has seen every start.
   uint64_t since = 77;
   uint64_t clusterHigh = 0;
   std::string address, host;
@@ -146,7 +145,7 @@ struct Daemon {
   std::string broken;
   kj::Maybe<std::map<uint64_t, bool>>
       bad;  // told with the next beat: blocks, and whether they are lost
-  uint32_t version = 0;
+  uint32_t version = kRegistryVersion;
   uint64_t heard = 0;
   bool running = true;
   bool settles = true;
@@ -155,12 +154,11 @@ struct Daemon {
   uint32_t id = 0;
   kj::Maybe<schema::Registration::Client> registration;
   Errno lastBeat = Errno::OK;
-  std::optional<FragmentBytes> fragments;  // none: it knows no cold blocks
+  FragmentBytes fragments;
   StripeReports stripes;
 
   // Of its answers to questions about blocks, each of which has one unit:
   uint32_t inventoryBlocksMax = UINT32_MAX;
-  bool tellsExtents = true;
   uint64_t usPerBlock = 0;
   uint64_t questions = 0, busyUs = 0;
 };
@@ -186,7 +184,6 @@ struct Control final : public schema::NodeControl::Server {
     return answerAbout(page.size());
   }
   kj::Promise<void> extents(ExtentsContext context) override {
-    if (!daemon.tellsExtents) return Server::extents(context);
     auto asked = context.getParams().getBlocks();
     auto list = context.getResults().initExtents(asked.size());
     for (uint32_t i = 0; i < asked.size(); ++i) list[i].setLength(lengthOf(asked[i]));
@@ -232,6 +229,7 @@ struct TestCluster {
     if (d.uuid == 0) d.uuid = n;
     if (d.address.empty()) d.address = "host" + std::to_string(n) + ":1";
     auto request = cluster->registry(Origin::HERE).registerRequest();
+    fillHello(request);
     auto node = request.initNode();
     node.initUuid().setLow(d.uuid);
     node.setHost(d.host.empty() ? "host" + std::to_string(n) : d.host);
@@ -240,13 +238,14 @@ struct TestCluster {
     node.setStorageClass(d.storageClass);
     request.initCluster().setHigh(d.clusterHigh);
     request.setSince(d.since);
-    auto saw = request.initDiskSaw(static_cast<uint32_t>(d.diskSaw.size()));
-    for (uint32_t i = 0; i < saw.size(); ++i) saw.set(i, d.diskSaw[i]);
+    auto saw = d.diskSaw.empty() ? std::vector{d.incarnation} : d.diskSaw;
+    request.setDiskSaw(kj::arrayPtr(saw.data(), saw.size()));
+    request.initHolds(0);
     fill(request.initSpace(), d);
     request.setControl(kj::heap<Control>(d, world.time.timer));
     request.setVersion(d.version);
     request.initHeard().setIndex(d.heard);
-    if (d.fragments) toWire(*d.fragments, request.initFragments(d.fragments->size()));
+    toWire(d.fragments, request.initFragments(d.fragments.size()));
     return request;
   }
   Errno enroll(uint64_t n) {
@@ -281,10 +280,10 @@ struct TestCluster {
         request.setViewSettled(d.settles ? state.now.version : 0);
         request.setBroken(d.broken.c_str());
         fill(request.initSpace(), d);
-        if (d.fragments) {
-          toWire(*d.fragments, request.getReport().initFragments(d.fragments->size()));
-          toWire(d.stripes, request.getReport().initStripes(d.stripes.size()));
-        }
+        auto report = request.initReport();
+        report.initHeld(0);
+        toWire(d.fragments, report.initFragments(d.fragments.size()));
+        toWire(d.stripes, report.initStripes(d.stripes.size()));
         KJ_IF_MAYBE(bad, d.bad) {
           auto list = request.initBad(static_cast<uint32_t>(bad->size()));
           uint32_t i = 0;

@@ -1,6 +1,5 @@
 #pragma once
-// For tests: a TestWorld with a past. It has no grace period until it is given one, like the log of an
-// older release.
+// For tests: a TestWorld with a past. It has no grace period until a test calls beginGrace().
 
 #include "common/posix/file_time.h"
 #include "nameserver/meta/history/past_queries.h"
@@ -14,7 +13,8 @@ constexpr int64_t kDay = 86'400;
 using Names = std::vector<std::string>;
 
 struct PastWorld : TestWorld {
-  explicit PastWorld(uint32_t days = 7, uint32_t minAge = 60) {
+  explicit PastWorld(uint32_t days = 7, uint32_t minAge = 60, uint32_t format = kNameStoreFormat)
+      : TestWorld(format) {
     storage();
     nextBlock = allot(100, 0, 7, 100'000).firsts[0];
     if (days != 0) keep(kTop, days, minAge);

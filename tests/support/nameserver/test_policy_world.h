@@ -16,8 +16,7 @@ struct PolicyWorld : PastWorld {
   // Chain 7 is of the default pool. The cluster's replica count is 2.
   static constexpr uint32_t kUsualChain = 7, kScratchChain = 8, kFastChain = 9, kSafeChain = 10;
 
-  explicit PolicyWorld(uint32_t format = kNameStoreFormat) {
-    run([format](auto d) { d.setRaiseFormat(format); });
+  explicit PolicyWorld(uint32_t format = kNameStoreFormat) : PastWorld(7, 60, format) {
     setReplicas(2);
     putPool(kUsualChain, {}, 2);
     putPool(kScratchChain, {StorageClass::HDD, 1}, 1);

@@ -4,6 +4,7 @@
 
 #include "nameserver/session/sessions.h"
 #include "tests/sim/world/world.h"
+#include "tests/support/nameserver/hellos.h"
 #include "tests/support/nameserver/test_kv.h"
 
 #include <gtest/gtest.h>
@@ -160,7 +161,6 @@ struct Client {
     std::vector<std::pair<uint64_t, uint64_t>> recalls;  // ino, sequence
     std::set<uint64_t> uses;
     size_t asked = 0, invalidations = 0, lockRecalls = 0;
-    bool knowsBreaks = true;  // it answers them, but releases nothing
   };
   class Callback final : public schema::Callback::Server {
    public:
@@ -169,9 +169,8 @@ struct Client {
       seen_.invalidations += 1;
       return kj::READY_NOW;
     }
-    kj::Promise<void> breakLocks(BreakLocksContext context) override {
-      if (seen_.knowsBreaks) return kj::READY_NOW;
-      return schema::Callback::Server::breakLocks(context);
+    kj::Promise<void> breakLocks(BreakLocksContext) override {
+      return kj::READY_NOW;  // It answers, but releases nothing.
     }
     kj::Promise<void> recallLocks(RecallLocksContext) override {
       seen_.lockRecalls += 1;
@@ -214,13 +213,19 @@ struct Backend {
   FakeCluster cluster{queries};
   Client a{101, {}, 0, nullptr}, b{102, {}, 0, nullptr};
 
-  explicit Backend(uint32_t keepDays = 0) {
+  explicit Backend(uint32_t keepDays = 0, uint32_t format = kNameStoreFormat) {
     auto command = kj::heap<capnp::MallocMessageBuilder>();
     auto create = command->initRoot<schema::Command>().getDo().initCreateCluster();
     toWire(Uuid{1, 2}, create.initUuid());
     create.setRootMode(0777);
     create.setBlockBytes(4096);
     create.setKeepDays(keepDays);
+    world.wait(replicator.propose(kj::mv(command)).ignoreResult());
+    raiseFormat(format);
+  }
+  void raiseFormat(uint32_t format) {
+    auto command = kj::heap<capnp::MallocMessageBuilder>();
+    command->initRoot<schema::Command>().getDo().setRaiseFormat(format);
     world.wait(replicator.propose(kj::mv(command)).ignoreResult());
   }
   template <typename P> bool done(P& promise) { return promise.poll(world.scope); }
@@ -257,6 +262,7 @@ struct World : Backend {
   }
   Errno attach(Client& c, bool fresh = true, uint64_t remembers = 0) {
     auto request = sessions->nameServer(c.id * 1000).attachRequest();
+    fillHello(request);
     request.setSession(c.id);
     request.setFresh(fresh);
     request.setRemembers(remembers);
@@ -313,12 +319,6 @@ struct World : Backend {
     auto request = c.s().acquireRequest();
     request.setIno(ino);
     return request.send();
-  }
-  void granted(Client& c, uint64_t ino, uint64_t sequence) {
-    auto request = c.s().grantedRequest();
-    request.setIno(ino);
-    request.setSequence(sequence);
-    request.send().wait(world.scope);
   }
   void release(Client& c, uint64_t ino, uint64_t sequence) {
     auto request = c.s().releaseRequest();

@@ -3,6 +3,7 @@
 // nothing; with `twin` on every entry is applied to a second store as well.
 
 #include "common/base/limits.h"
+#include "nameserver/meta/features.h"
 #include "nameserver/meta/queries.h"
 #include "nameserver/meta/state_machine.h"
 #include "tests/support/nameserver/test_kv.h"
@@ -34,6 +35,7 @@ struct Result {
 struct TestWorld {
   static constexpr uint32_t kTestBlockBytes = 4096;
   static constexpr uint64_t kRoot = 1;
+  static constexpr uint32_t kNoCluster = 0, kUnraised = kNameStoreFormatWithoutPast;
 
   TestKv kv;
   TestKv twinKv;
@@ -52,8 +54,12 @@ struct TestWorld {
 
   bool watch = true;  // compare the store before and after each refusal (slow if it is large)
 
-  explicit TestWorld(bool cluster = true) {
-    if (cluster) EXPECT_EQ(createCluster().err, Errno::OK);
+  // A command raises a new cluster to `format`. Below the format of groups there is no such command,
+  // so kUnraised stays in format 2 until the cluster gets a past.
+  explicit TestWorld(uint32_t format = kNameStoreFormat, uint32_t blockBytes = kTestBlockBytes) {
+    if (format == kNoCluster) return;
+    EXPECT_EQ(createCluster(blockBytes).err, Errno::OK);
+    if (format != kUnraised) raise(format);
   }
 
   template <typename Fill> kj::Own<capnp::MallocMessageBuilder> command(Fill&& fill) {
@@ -102,6 +108,9 @@ struct TestWorld {
       c.setRootMode(0755);
       c.setBlockBytes(blockBytes);
     });
+  }
+  void raise(uint32_t format = kNameStoreFormat) {
+    EXPECT_EQ(run([format](auto d) { d.setRaiseFormat(format); }).err, Errno::OK);
   }
   Result create(uint64_t parent, const std::string& name, schema::Kind kind = schema::Kind::FILE,
                 uint32_t mode = 0644, uint64_t ino = 0, const std::string& target = "t") {
