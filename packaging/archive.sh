@@ -43,14 +43,6 @@ package_of() { # FILE, which dpkg may know with or without /usr
   sed -n '$s/: .*//p' <<< "$found"
 }
 
-library_package() { # FILE. The runtime of a GCC that is not Debian's has the same licence as Debian's
-  case ${1##*/} in
-    libstdc++.so.6) echo libstdc++6 ;;
-    libgcc_s.so.1) echo libgcc-s1 ;;
-    *) package_of "$1" ;;
-  esac
-}
-
 take_programs() { # Units and completions name /usr/local/bin, where setup.sh puts links.
   DESTDIR=$work/stage cmake --install "$build" --prefix /usr/local --strip > /dev/null
   mv "$work/stage/usr/local/bin" "$top/bin"
@@ -61,17 +53,17 @@ take_programs() { # Units and completions name /usr/local/bin, where setup.sh pu
 
 take_libraries() {
   local libraries library package directory
-  libraries=$(ldd "$top"/{bin,libexec}/*)
+  # The archive gets the system's libraries, even if the loader prefers those that came with the compiler.
+  libraries=$(LD_LIBRARY_PATH=$(dirname "$(realpath "$loader")") ldd "$top"/{bin,libexec}/*)
   ! grep 'not found' <<< "$libraries" >&2 || die "libraries are missing"
   libraries=$(sed -n 's,^\t[^/]*\(/.*\) (0x.*,\1,p' <<< "$libraries")
   # A machine's NSS modules may load these, and the parts of glibc must all have one version.
   libraries+=$'\n'$(dpkg-query --listfiles "$glibc" | grep -E '/lib(anl|dl|nsl|nss_[a-z]+|pthread|resolv|rt|util)\.so\.[0-9]$')
   while read -r library; do
-    package=$(library_package "$library") directory=$top/lib
+    package=$(package_of "$library") directory=$top/lib
     [ "$package" != "$glibc" ] || directory+=/glibc
     install -D -t "$directory" "$library"
     packages+=("$package")
-    (package_of "$library") &> /dev/null || unpackaged+=("$(basename "$(realpath "$library")")")
   done < <(sort -u <<< "$libraries")
 }
 
@@ -84,7 +76,7 @@ take_licences() {
     echo "This archive has code of these packages of $(. /etc/os-release && echo "$PRETTY_NAME"). Their notices are in this directory."
     echo
     dpkg-query --show --showformat '${Package;-24} apt-get source ${source:Package}=${source:Version}\n' "${packages[@]}"
-    [ ${#unpackaged[@]} -eq 0 ] || printf '\nThese are not from those packages, but came with a newer GCC (https://gcc.gnu.org): %s\n' "${unpackaged[*]}"
+    printf '\n%s\n' "The programs also contain libstdc++ and libgcc of GCC 16 (https://gcc.gnu.org), under the licence of the package libstdc++6."
   } > "$top/licences/README"
 }
 
@@ -94,7 +86,6 @@ command -v dpkg-query > /dev/null || die "dpkg is missing: the libraries' licenc
 patchelf=$(command -v patchelf) || die "patchelf is missing: apt-get install patchelf"
 loader=$(patchelf --print-interpreter "$build/tools/dfs")
 glibc=$(package_of "$loader")
-unpackaged=()
 read -ra packages < <(sed -n 's/^BUILT_IN = //p' "$here/debian/rules")
 
 name=dfs-$("$build/tools/dfs" --version | cut -d ' ' -f 2)-$(uname -m)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Builds the Debian package for the system that it runs on, which must offer the build dependencies in debian/control.
+# Builds the Debian package for the system that it runs on, which must have GCC 16 and CMake 4.4, and offer what debian/control names.
 #
 #   packaging/deb.sh [--version VERSION]              the last commit of this checkout, into its out/
 #   packaging/deb.sh [--version VERSION] URL [REF]    a branch, tag or commit of a git repository, into ./out/

@@ -57,10 +57,6 @@ take_program() { # FILE, and the packages of its libraries
   [ -x "$1" ] || die "$1 is missing: build it first"
   install -s "$1" "$files/usr/bin/"
   for library in $(objdump -p "$1" | awk '$1 == "NEEDED" { print $2 }'); do libraries["*-linux-gnu/$library"]=; done
-  # A GCC that is not Debian's has a newer runtime, which the program needs.
-  for library in $(ldd "$1" | awk '$1 ~ /^lib(stdc\+\+|gcc_s)\./ && $3 !~ /^(\/usr)?\/lib\// { print $3 }'); do
-    install -s -D -t "$files/usr/local/lib" "$library"
-  done
 }
 
 take_build() {

@@ -3,20 +3,18 @@
 # mounts by tests/cluster; with --long those of tests/cluster/long besides; with --package only what deb.sh needs;
 # with --csi also what the CSI driver needs to be built; with --archive also what archive.sh needs.
 # Run as root. Does nothing if all of it is there. Without apt-get it only lists the packages, and CMake finds what is missing.
+# GCC and CMake must be there already (install-toolchain.sh).
 set -euo pipefail
+"$(dirname "$0")/check-toolchain.sh"
 
 to_build=(
-  lld cmake ninja-build pkg-config make libc6-dev
+  binutils lld ninja-build pkg-config make libc6-dev
   capnproto libcapnp-dev libfuse3-dev liblmdb-dev libxxhash-dev libspdlog-dev libmicrohttpd-dev libjemalloc-dev
   libarchive-dev nettle-dev zlib1g-dev libexpat1-dev libgnutls28-dev libmount-dev libunistring-dev scdoc
   libcli11-dev nlohmann-json3-dev libtomlplusplus-dev libraft-dev libisal-dev
 )
-# As in cmake/choose_compiler.cmake. Debian 12 and 13 have no GCC 16 of their own.
-has_recent_gcc() { [ "$(g++ -dumpversion 2> /dev/null | cut -d . -f 1)" -ge 16 ] 2> /dev/null || command -v g++-16 > /dev/null; }
-compiler=()
-has_recent_gcc || compiler=(clang-22 libclang-rt-22-dev)
 packages=(
-  "${compiler[@]}" "${to_build[@]}"
+  "${to_build[@]}"
   # to run
   fuse3 media-types
   # for the tests that come with a build
@@ -27,12 +25,12 @@ case ${1:-} in
   "") ;;
   --csi) packages+=("${for_csi[@]}") ;;
   --archive) packages+=(patchelf) ;;
-  --package) packages=("${to_build[@]}" clang-22 build-essential debhelper) ;;
+  --package) packages=("${to_build[@]}" build-essential debhelper) ;;
   --tests | --long)
     packages+=(ed fio vim postgresql nfs-ganesha nfs-ganesha-vfs libnfs-utils strace btrfs-progs xfsprogs zstd flake8 mypy shellcheck)
-    packages+=(ccache clang-22 libclang-rt-22-dev)        # for the presets other than release
+    packages+=(ccache clang-22 libclang-rt-22-dev)        # for the presets other than release and asan-gcc
     packages+=(clang-tidy-22 libclang-22-dev llvm-22-dev) # for tests/lint.sh and its plugin
-    packages+=(clang)                                     # compiles on mounts, and builds earlier releases
+    packages+=(clang)                                     # compiles on mounts
     packages+=(litmus davfs2 rclone haproxy nginx-light openssl bash-completion zsh fish patchelf restic openssh-server openssh-client)
     if [ "$1" = --long ] || ! command -v busybox > /dev/null; then packages+=(busybox-static); fi # it replaces the package busybox
     packages+=(python3-kubernetes python3-yaml "${for_csi[@]}" python3-grpcio python3-protobuf)

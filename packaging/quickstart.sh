@@ -1,5 +1,5 @@
 #!/bin/bash
-# From a fresh Debian 12 or 13, or any system with the dependencies in docs/installation.md, to a mounted, replicated file system:
+# Builds DFS and mounts a replicated file system. It needs GCC 16 and CMake 4.4, and Debian 12 or 13 or the libraries in docs/installation.md.
 #
 #   sudo ./packaging/quickstart.sh /mnt/dfs [DATA-DIRECTORY]
 #

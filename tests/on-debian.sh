@@ -3,7 +3,8 @@
 #
 #   sudo tests/on-debian.sh trixie [quickstart|short|tests|all]
 #
-# short, which runs before a release, is the quickstart with the unit tests, POSIX and coherence. The chroot is kept between runs (chroot.sh).
+# short, which runs every night, is the quickstart with the unit tests, POSIX and coherence. The chroot is kept between runs (chroot.sh).
+# It gets its toolchain from this machine's micromamba.
 set -euo pipefail
 suite=${1:?usage: sudo tests/on-debian.sh SUITE [quickstart|short|tests|all]}
 part=${2:-all}
@@ -14,6 +15,7 @@ source=$(cd "$(dirname "$0")/.." && pwd)
 root=$CHROOTS/$suite
 bootstrap "$suite"
 copy_chroot "$root-base" "$root"
+"$source/packaging/install-toolchain.sh" "$root"
 clone_into "$root" "$source"
 
 if [ "$part" != tests ]; then

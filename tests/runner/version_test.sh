@@ -10,7 +10,7 @@ export GIT_CONFIG_GLOBAL=/dev/null TZ=JST-9
 
 cp -r "$source"/packaging/{cmake,.gitattributes} packaging/
 sed "s/^commit='[0-9][^']*'/commit='\$Format:%ct %H\$'/" "$source/packaging/version.sh" > packaging/version.sh # if these sources are an export
-printf '%s\n' 'cmake_minimum_required(VERSION 3.25...4.4)' 'project(dfs VERSION 1.2.3 LANGUAGES CXX)' 'include(packaging/cmake/version.cmake)' \
+printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(dfs VERSION 1.2.3 LANGUAGES CXX)' 'include(packaging/cmake/version.cmake)' \
   'add_executable(program main.cc)' 'target_link_libraries(program dfs_version)' > CMakeLists.txt
 printf '#include <stdio.h>\nnamespace dfs { const char* versionText(); }\nint main() { puts(dfs::versionText()); }\n' > main.cc
 
