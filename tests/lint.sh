@@ -81,7 +81,7 @@ prepare_tidy() { # A compile command for each file, the generated and precompile
   # Not by their links in /usr/bin: clang-tidy looks for the compiler's configuration file beside that name.
   CC=$llvm/bin/clang CXX=$llvm/bin/clang++ cmake -S . -B "$build" -G Ninja -DDFS_CSI=ON -DCMAKE_UNITY_BUILD=OFF > /dev/null || return
   ninja -C "$build" generated/tools/csi/csi.pb.h \
-    {rpc-schema/CMakeFiles/dfs_{schema,unoptimised_headers},tests/CMakeFiles/dfs_posix_tests}.dir/cmake_pch.hxx.pch > "$build.log" 2>&1 || { tail -n 20 "$build.log"; return 1; }
+    {rpc-schema/CMakeFiles/dfs_{schema,test_headers},tests/CMakeFiles/dfs_posix_tests}.dir/cmake_pch.hxx.pch > "$build.log" 2>&1 || { tail -n 20 "$build.log"; return 1; }
   plugin=$build/tidy_scope-$(cat "$source" <(clang-tidy-22 --version) | cksum | cut -d ' ' -f 1).so
   [ -e "$plugin" ] || "$llvm/bin/clang++" -std=c++23 -shared -fPIC -isystem "$llvm/include" "$source" -o "$plugin"
 }

@@ -7,7 +7,8 @@
 #   tests/run.sh quick           sources, unit tests and a few seeds; needs no root and installs nothing
 #   tests/run.sh unit            the unit tests alone, under ASan+UBSan
 #   tests/run.sh one NAME [P]    one cluster script (under profile P), coherence check, Suite.Test, test program, seed-N or fuzz-TARGET
-#   tests/run.sh release         all of the below, broken rules and Debian 13; resumes where it was stopped, or with --restart starts over
+#   tests/run.sh release         full, the package and the upgrade from the last release; resumes a stopped run, unless with --restart
+#   tests/run.sh nightly [PART]  what no release waits for: profiles, simulator, rules, sanitizers, fuzz, debian-13 and long
 #   tests/run.sh workloads       what full leaves out: compilers, databases, fio, archivers, mirrors under faults
 #   tests/run.sh cluster [N]     real processes and mounts only, workloads included (those whose name contains N)
 #   tests/run.sh secure [N]      the same, only under the default profile: a secure group of three name servers
@@ -162,16 +163,6 @@ compute_for_full() {
   wait
 }
 
-compute_for_release() {
-  local rule
-  linters
-  run_simulator
-  for rule in $(tests/sim/broken_rules.sh --list); do
-    printf 'broken rule %s\ttests/sim/broken_rules.sh %s\n' "$rule" "$rule"
-  done | part='broken rules' side_by_side
-  true # failures are recorded
-}
-
 build_with_unit_tests() { built release "${cluster_parts[@]}" dfs_tests; }
 
 # The next two use real timers, so they do not run at idle priority.
@@ -196,23 +187,45 @@ run_ci() { UNIT_SEEDS=2 COHERENCE_ROUNDS=${COHERENCE_ROUNDS:-300} run_tiers ci c
 run_full() { run_tiers full ci,full usual; }
 
 run_release() { # [--restart]
-  local sources docs
+  local sources docs script
   sources=$(fingerprint ! -name '*.md') docs=$(fingerprint -name '*.md')
   open_record "$1"
-  build_with_unit_tests && built asan dfs_tests || return
-  unit_tests release
-  unit_tests asan
-  static_checks runner rebuild version
-  man_pages build/release
-  # What CI never runs is the likeliest to fail, and a fix starts the run over: it comes first.
-  part='Debian 13' check "Debian 13" tests/on-debian.sh trixie short
-  cluster_tests long every
-  COHERENCE_ROUNDS=1000 clusters_beside compute_for_release ci,full,workloads every
-  run_threads
-  built asan-gcc dfs_tests && unit_tests asan-gcc # for what GCC makes of coroutines
-  fuzz_targets 600
+  built release "${cluster_parts[@]}" || return
+  # These come first, because CI never runs them: they are the likeliest to fail, and a fix starts the run over.
+  for script in long/20-package long/46-upgrade-from-the-last-release; do
+    cluster_job $script default
+  done | DFS_SUITES=bookworm run_cluster_jobs release "$(nproc)"
+  run_full
   prerequisite "no file has changed during the run" test "$(fingerprint ! -name '*.md')" = "$sources" || rm "$passed_before"
   prerequisite "no document has changed during the run" test "$(fingerprint -name '*.md')" = "$docs"
+}
+
+broken_rules() {
+  local rule
+  for rule in $(tests/sim/broken_rules.sh --list); do
+    printf 'broken rule %s\ttests/sim/broken_rules.sh %s\n' "$rule" "$rule"
+  done | part='broken rules' side_by_side
+}
+
+# .github/workflows/nightly.yml runs each part as a job, which GitHub ends after six hours.
+nightly_parts='profiles|simulator|rules|sanitizers|fuzz|debian-13|long'
+
+run_nightly() { # PART...
+  local name
+  for name; do
+    case $name in
+      profiles) COHERENCE_ROUNDS=1000 run_clusters ci,full,workloads every ;;
+      simulator) run_simulator ;;
+      rules) broken_rules ;;
+      sanitizers)
+        run_threads
+        built asan-gcc dfs_tests && unit_tests asan-gcc # These check the code that GCC makes of coroutines.
+        ;;
+      fuzz) fuzz_targets 600 ;;
+      debian-13) part='Debian 13' check "Debian 13" tests/on-debian.sh trixie short ;;
+      long) run_clusters long every ;;
+    esac
+  done
 }
 
 usage() { # [MESSAGE]
@@ -240,6 +253,11 @@ case $what in
     [ "$(id -u)" -eq 0 ] || usage "release mounts file systems: run it with sudo"
     action=(run_release "${2:-}")
     ;;
+  nightly)
+    [[ ${2:-} =~ ^($nightly_parts)?$ ]] || usage "nightly has no part $2; it has ${nightly_parts//|/, }"
+    [ "$(id -u)" -eq 0 ] || usage "nightly mounts file systems: run it with sudo"
+    read -ra action <<< "run_nightly ${2:-${nightly_parts//|/ }}"
+    ;;
   one)
     [[ $# == [23] ]] || usage
     profile=${3:-${DFS_PROFILE:-default}}
@@ -254,9 +272,10 @@ esac
 
 main() {
   local wanted=--tests
-  [[ $what != release && ${action[1]:-} != long?(/*) ]] || wanted=--long
+  [[ $what != release && " ${action[*]} " != *" long"[\ /]* ]] || wanted=--long
   if [ "$(id -u)" -eq 0 ] && [ "$what" != quick ]; then part=packages check "packages" packaging/install-deps.sh $wanted; fi
   [ "$what" = one ] || static_checks sources docs releases table affected rules
   "${action[@]}"
 }
+packaging/check-toolchain.sh || exit
 run_and_report main

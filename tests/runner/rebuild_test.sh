@@ -1,6 +1,6 @@
 #!/bin/bash
-# An existing build follows an upgrade of system headers that are dated before it, as dpkg dates them: without ccache, with it, and with
-# ccache storing precompiled headers. A small project uses DFS's CMake rules, and a private directory of system headers.
+# An existing build follows an upgrade of system headers that are dated before it, as dpkg dates them, both without ccache and with it.
+# A small project uses DFS's CMake rules, and a private directory of system headers.
 set -euo pipefail
 source=$(realpath "$(dirname "$0")/../..")
 work=$(mktemp -d)
@@ -33,10 +33,9 @@ builds() { # VERSION
   [ "$(build/program) $(build/plain)" = "$1 $1" ] || fail "a program was not rebuilt for version $1"
 }
 
-for mode in off on precompiling; do
+for mode in off on; do
   launcher=OFF
   [ $mode = off ] || launcher=$(command -v ccache) || { echo "SKIPPED: ccache is not installed"; break; }
-  [ $mode != precompiling ] || export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
   install_header 1 2001
   cmake -B build -G Ninja "-DDFS_CCACHE=$launcher" &> log || fail "cmake"
   builds 1

@@ -33,15 +33,13 @@ open_record() { # [--restart]
 
   mapfile -t affected < <(scripts_matching '\.md\b')
   forget_if_changed documents "$(fingerprint -name '*.md')" "${affected[@]}"
-  forget_if_changed simulator "$(fingerprint "${simulator[@]}")" '\w+ simulator, .*' 'broken rule .*' "$linters"
+  forget_if_changed simulator "$(fingerprint "${simulator[@]}")" '\w+ simulator, .*' "$linters"
   forget_if_changed benchmarks "$(fingerprint -path './tests/bench/*' ! -name '*.md')" "$linters"
   for folder in $folders; do
     mapfile -t affected < <(scripts_matching "$folder/[^ ]*\\.py")
     forget_if_changed "the helpers in $folder" "$(fingerprint -path "./tests/cluster/$folder/*.py")" "$folder/.*" "${affected[@]}" "$linters"
   done
   for script in $scripts; do
-    affected=("$script" "$linters")
-    ! grep -qF "one ${script##*/}" tests/on-debian.sh || affected+=('Debian 13')
-    forget_if_changed "$script" "$(fingerprint -path "./tests/cluster/$script.sh")" "${affected[@]}"
+    forget_if_changed "$script" "$(fingerprint -path "./tests/cluster/$script.sh")" "$script" "$linters"
   done
 }

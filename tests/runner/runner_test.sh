@@ -28,15 +28,19 @@ not_called() { for call; do ! grep -- "^$call" "$work/calls" || fail "that was n
 
 stub "$work/bin/id" 'echo 0'
 stub "$work/bin/unshare" 'exec "${@:2}"'
-stub "$work/bin/cmake" '[ ! -e "$work/broken" ]'
-for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{lint,runner/{runner,rebuild,version}_test}.sh \
+install -D -t packaging "$tests/../packaging/check-toolchain.sh"
+stub "$work/bin/cmake" 'if [ "$1" = --version ]; then echo "cmake version ${CMAKE:-4.4.0}"; else [ ! -e "$work/broken" ]; fi'
+stub "$work/bin/g++" 'echo 12.2.0'
+stub "$work/bin/g++-16" 'echo "${GCC-16.1.0}"'
+for path in "$work"/bin/{python3,chrt} packaging/install-deps.sh tests/{on-debian,lint,runner/{runner,rebuild,version}_test}.sh \
   tests/cluster/{10-both,heavy,new,rare}.sh build/{asan,release}/tests/dfs_sim_{,cold_}test build/{asan,asan-gcc,release}/dfs_a_test \
   build/{asan,tsan}/common/dfs_common_test build/tsan/tests/dfs_fuse_tests_test; do
   stub "$path"
 done
 stub tests/cluster/http/guide.sh '# runs README.md'
 stub tests/cluster/http/http.sh
-stub tests/on-debian.sh '# tests/run.sh one heavy'
+stub tests/cluster/long/46-upgrade-from-the-last-release.sh
+stub tests/cluster/long/slow.sh
 stub build/fuzz/tests/fuzz/dfs_fuzz 'echo DONE'
 stub tests/sim/broken_rules.sh 'echo Y1'
 stub tests/cluster/absent.sh 'echo "SKIPPED: no fio"; exit 77'
@@ -44,7 +48,7 @@ stub tests/cluster/partly.sh 'echo "SKIPPED: no vim"; echo "[  SKIPPED ] 2 tests
 stub tests/cluster/flaky.sh '[ ! -e "$work/fail" ]'
 stub "$work/bin/sleeper" 'trap "touch $work/hung-up" HUP; rm "$work/hang"; sleep 600'
 # It exits as soon as its child is stopped or gone: the kernel sends SIGHUP to a process group that is orphaned with a stopped member.
-stub tests/cluster/long/slow.sh '[ -e "$work/hang" ] || exit 0
+stub tests/cluster/long/20-package.sh 'echo "suites ${DFS_SUITES:-all}" >> "$work/calls"; [ -e "$work/hang" ] || exit 0
   cleanup() { while read -r _ _ state _ < /proc/$!/stat && [[ $state != [TZ] ]]; do :; done; touch "$work/cleaned"; }
   trap cleanup EXIT; timeout 600 sleeper & wait'
 touch tests/cluster/{lib.sh,coherence.py} README.md
@@ -54,6 +58,16 @@ echo 'TEST_F(Suite, Claim) {' > a_test.cc
 echo Suite.Claim > tests/runner/slow_histories.txt
 printf '%s\n' '10-both ci - default,single sync' 'heavy workloads - default -' 'rare full 90 default -' 'long/* long - default -' \
   '* ci - default -' > tests/cluster/tiers.txt
+
+echo "without the toolchain, nothing is installed"
+GCC='' run 1
+said '^DFS needs GCC 16 (as g++ or g++-16), '
+not_called install-deps python3
+CMAKE=3.31.6 run 1
+said '^DFS needs CMake 4.4, '
+said install-toolchain.sh
+not_called install-deps python3
+CMAKE=4.10.0 GCC=17.1.0 run 0 one table
 
 echo "tiers, profiles and skips"
 run 0
@@ -101,6 +115,17 @@ done
 run 2 one Suite.Missing
 run 2 one both loud
 
+echo "nightly and its parts"
+run 0 nightly
+called 'install-deps.sh --long' '10-both.sh sync' heavy slow 'suites all' dfs_sim_test 'dfs_fuzz --target' 'broken_rules.sh Y1' \
+  'on-debian.sh trixie short' dfs_fuse_tests_test
+said '^--- passed: asan-gcc dfs_a_test'
+run 0 nightly rules
+called 'install-deps.sh --tests' 'broken_rules.sh Y1'
+not_called unshare dfs_ on-debian
+run 2 nightly nothing
+grep -qF "part: [$(sed -n 's/.*; it has //p' "$work/out")]" "$tests/../.github/workflows/nightly.yml" || fail "the workflow has other parts"
+
 echo "a release does not test the programs of an earlier build"
 touch "$work/broken"
 run 1 release
@@ -116,14 +141,15 @@ kill $!
 [ -e "$work/cleaned" ] || fail "a test outlives the run"
 [ ! -e "$work/hung-up" ] || fail "a test got SIGHUP, which can kill its cleanup"
 said '^the whole run '
-called dfs_a_test 'on-debian.sh trixie short'
+called 'install-deps.sh --long' 'suites bookworm'
 run 1 release
-called slow '10-both.sh sync' heavy dfs_sim_test 'dfs_fuzz --target' 'broken_rules.sh Y1'
-not_called on-debian
+called 20-package '10-both.sh single' rare dfs_a_test dfs_sim_test
+not_called slow '10-both.sh sync' heavy dfs_fuzz 'broken_rules.sh Y1' on-debian 'cmake .*\(tsan\|asan-gcc\)'
+said '^--- passed.*: long/46-upgrade'
 rm "$work/fail"
 run 0 release
 called flaky absent partly cmake
-not_called slow 10-both guide dfs_a_test dfs_sim_test
+not_called 20-package 10-both guide dfs_a_test dfs_sim_test
 echo >> README.md
 run 0 release
 called guide
@@ -132,20 +158,17 @@ not_called 10-both http.sh
 echo "an edit repeats what it can affect"
 echo >> tests/cluster/10-both.sh
 run 0 release
-called '10-both.sh default' '10-both.sh sync' lint
-not_called heavy on-debian dfs_sim_test
-echo >> tests/cluster/heavy.sh
-run 0 release
-called heavy on-debian
+called '10-both.sh default' '10-both.sh single' lint
+not_called rare 20-package dfs_sim_test
 echo >> tests/sim/model.cc
 run 0 release
-called dfs_sim_test 'broken_rules.sh Y1' lint
+called dfs_sim_test lint
 not_called 10-both dfs_a_test
-echo '# http/helper.py' >> tests/cluster/heavy.sh
+echo '# http/helper.py' >> tests/cluster/rare.sh
 run 0 release
 echo >> tests/cluster/http/helper.py
 run 0 release
-called guide http.sh heavy lint
+called guide http.sh rare lint
 not_called 10-both dfs_sim_test
 mkdir tests/bench tests/sim/world
 echo >> tests/bench/run.sh
@@ -155,7 +178,7 @@ not_called 10-both http.sh dfs_sim_test
 for shared in a_test.cc tests/cluster/lib.sh tests/cluster/top.py tests/sim/world/disk.cc; do
   echo >> $shared
   run 0 release
-  called 10-both dfs_a_test dfs_sim_test on-debian
+  called 10-both dfs_a_test dfs_sim_test 20-package
 done
 run 0 release --restart
 called 10-both
