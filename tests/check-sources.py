@@ -213,6 +213,15 @@ def check_habits(path, text, problems):
         problems.append(f'{path}: a header starts with #pragma once')
 
 
+def check_features(path, text, problems):
+    """Only the state machine applies old logs. All other code runs on the format of the previous release, or on the current one."""
+    if path.startswith(('nameserver/meta/', 'tests/')) or path.endswith('_test.cc'):
+        return
+    for number, line in enumerate(text.splitlines(), 1):
+        if re.search(r'\bFeature::|#include\s+[<"]nameserver/meta/features\.h', line):
+            problems.append(f'{path}:{number}: only nameserver/meta may ask for a feature; use isFinalized() of common/cluster/versions.h')
+
+
 def check_kills(path, text, problems):
     """A pattern over all command lines can match a process that the test did not start."""
     if not path.startswith('tests/') or path == 'tests/check-sources.py':
@@ -280,6 +289,7 @@ def main():
             text = f.read()
         if path.endswith(('.cc', '.h', '.c')):
             check_includes(path, text, problems)
+            check_features(path, text, problems)
             check_list_walks(path, text, problems)
             check_type_names(path, text, types, problems)
         check_habits(path, text, problems)
