@@ -49,7 +49,9 @@ done
 
 tidy() { # FILE...: as one source, for nearly all the time goes into the libraries' headers; in halves where their own names collide
   local others=("${@:2}") said
-  said=$(clang-tidy-22 --quiet "--load=$plugin" -p "$build" --header-filter=. "--line-filter=[${lines#,}]" \
+  # jemalloc with large pages saves a sixth of the time.
+  said=$(LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,dirty_decay_ms:-1 \
+    clang-tidy-22 --quiet "--load=$plugin" -p "$build" --header-filter=. "--line-filter=[${lines#,}]" \
     --extra-arg=-I/usr/include/fuse3 "--extra-arg=-isystem$llvm/include" --extra-arg=-Wno-everything --extra-arg=-Wreserved-identifier \
     "${others[@]/#/--extra-arg=-include$PWD/}" "$1" 2> /dev/null) && return 0
   if [ $# -gt 1 ] && [[ $said == *clang-diagnostic-error* ]]; then
