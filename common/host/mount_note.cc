@@ -141,7 +141,7 @@ kj::Maybe<MountNote> mountNoteOf(const MountLine& mount) {
   return file.isOfPresentMount() ? file.read() : askMountNote(mount);
 }
 
-OpenMountNote::OpenMountNote(uint64_t device, uint32_t owner) : device_(device), owner_(owner) {
+OpenMountNote::OpenMountNote(uint64_t device, uint32_t owner) : device_(device) {
   auto directory = directoryOfUser(owner);
   if (!isTrusted(directory, owner)) return;
   file_ = openNote(fileOf(directory, device), owner == geteuid() ? O_RDWR : O_RDONLY);

@@ -56,7 +56,6 @@ class OpenMountNote {
 
  private:
   uint64_t device_;
-  uint32_t owner_;
   kj::AutoCloseFd file_;
 };
 

@@ -212,7 +212,7 @@ Task<PolicyPlan> planPolicy(Job& job, InodeId directory, std::optional<StoragePo
                             Operand operand, std::optional<ColdRule> cold) {
   auto plan =
       co_await job.remote().answered(job.tree().vfs().policies().plan(directory, policy, cold));
-  explainColdRefusal(operand, cold, plan.err());
+  explainPolicyRefusal(operand, plan.err());
   co_return kj::mv(*plan);
 }
 

@@ -1,7 +1,6 @@
 #include "tools/rescue/found_blocks.h"
 
 #include "common/base/checksum.h"
-#include "common/cluster/versions.h"
 #include "storaged/coding/block_coder.h"
 #include "tests/sim/world/world.h"
 
@@ -55,8 +54,6 @@ class StoppedStores {
     writeIdentity(env, {{1, processes_.size()}, {3, 4}}).wait(sim_.scope);
     {
       auto store = openBlockStore(env).wait(sim_.scope);
-      store->convertFormat();
-      while (store->condition().format != kStoreFormat) sim_.pass(100);
       auto install = kj::mv(*store->install(key, length, {.label = label}).wait(sim_.scope));
       if (data.size() != 0) {
         auto sums = unitSums(0, data);
