@@ -274,14 +274,14 @@ Task<Errno> Member::raiseFormat(uint32_t format) {
 Task<void> Member::raiseOldFormat() {
   // The entry follows all older ones on every member, so each applies those as their format did. A
   // member that cannot read the new format stops, so the others must be able to commit without it.
-  constexpr uint64_t kLookAgainMs = 100;
+  constexpr uint64_t kPollMs = 100;
   constexpr uint64_t kWarnAfterMs = 3'000;
-  for (uint64_t ms = 0; !hasQuorumThatReads(facts(), kServedFormatMin); ms += kLookAgainMs) {
+  for (uint64_t ms = 0; !hasQuorumThatReads(facts(), kServedFormatMin); ms += kPollMs) {
     if (ms == kWarnAfterMs) {
       KJ_LOG(WARNING, "requests wait until a majority of the name servers is upgraded",
              kPreviousRelease);
     }
-    co_await env_.clock.timer().afterDelay(kLookAgainMs * kj::MILLISECONDS);
+    co_await env_.clock.timer().afterDelay(kPollMs * kj::MILLISECONDS);
   }
   auto err = co_await raiseFormat(kServedFormatMin);
   KJ_REQUIRE(err == Errno::OK, "the metadata format cannot be raised", nameOf(err));

@@ -1,6 +1,7 @@
 #include "nameserver/cluster/store_admission.h"
 
 #include "nameserver/cluster/admin_plan.h"
+#include "nameserver/cluster/stripes/stripe_condition.h"
 
 namespace dfs {
 namespace {
