@@ -376,8 +376,12 @@ inline std::pair<Errno, uint64_t> SessionServer::perform(schema::Command::Reader
 }
 
 inline kj::Promise<void> SessionServer::afterLogging(kj::Function<void()> work) {
-  if (c_.applyMs == 0 || gone()) return kj::evalNow(kj::mv(work));
-  return c_.process->env.clock.timer().afterDelay(c_.applyMs * kj::MILLISECONDS).then(kj::mv(work));
+  if (c_.applyMs != 0 && !gone()) {
+    auto logged = c_.process->env.clock.timer().afterDelay(c_.applyMs * kj::MILLISECONDS);
+    return logged.then(kj::mv(work));
+  }
+  work();
+  return kj::READY_NOW;
 }
 
 inline void SessionServer::applyNow(schema::Session::ApplyParams::Reader p,
