@@ -69,7 +69,9 @@ Task<IdentityFile> readEitherIdentity(Env& env) {
 
 Task<Errno> writeOneIdentity(Env& env, const char* name, IdentityFile file,
                              const char* draft = kNewName) {
-  return replaceFile(env.disk, name, draft, file.bytes());
+  // The draft of an earlier process would report that process's failed write at our sync (Y12).
+  (void)co_await env.disk.remove(draft);
+  co_return co_await replaceFile(env.disk, name, draft, file.bytes());
 }
 
 Task<Errno> writeBothIdentities(Env& env, IdentityFile file) {

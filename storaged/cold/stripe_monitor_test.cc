@@ -45,6 +45,18 @@ TEST_F(StripeMonitorTest, APassOverHealthyBlocksCostsOneListingAndRecursEveryHou
   EXPECT_EQ(sealedHolders(cold), all);
 }
 
+TEST_F(StripeMonitorTest, UnchangedBlocksAreListedAgainOnlyWhileAMemberHasNoDigests) {
+  putCold(cold);
+  firstPass();
+  EXPECT_EQ(takeCalls(Call::LIST), all);
+  world.pass(StripeState::kPassPeriodMs + 1000);
+  EXPECT_EQ(takeCalls(Call::LIST), Nodes());
+  refuse(4, Call::SUMMARY, Errno::NOT_SUP);  // A store answers so during its conversion.
+  world.pass(StripeState::kPassPeriodMs + 1000);
+  EXPECT_EQ(takeCalls(Call::LIST), all);
+  EXPECT_EQ(report(), healthy());
+}
+
 TEST_F(StripeMonitorTest, OnePassRepairsSealsRecoversAndDeletes) {
   putCold(nth(1), {3, 5});
   putManifest(nth(2));

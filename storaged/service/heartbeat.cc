@@ -307,11 +307,12 @@ bool Heartbeat::acceptFormat(uint32_t metadataFormat) {
   bool wasWaiting = std::exchange(awaitsUpgrade_, metadataFormat < kServedFormatMin);
   if (!awaitsUpgrade_) return true;
   keeper_.loseRight();
-  lastError_ = std::format(
+  auto why = std::format(
       "the name servers are older than {}, or their upgrade to it was not finalized: upgrade them "
-      "first. This store waits until then",
+      "first",
       kPreviousRelease);
-  if (!wasWaiting) KJ_LOG(WARNING, lastError_.c_str());
+  if (!wasWaiting) KJ_LOG(WARNING, "this store waits and serves nothing", why);
+  lastError_ = kj::mv(why);
   return false;
 }
 

@@ -79,6 +79,8 @@ class UnusableFile final : public DiskFile {
 
 Task<Errno> MirroredPages::create() {
   for (size_t copy = 0; copy < files_.size(); ++copy) {
+    // The file of an interrupted attempt would report that attempt's failed write at our sync (Y12).
+    (void)co_await disk_.remove(kTreeFiles[copy]);
     auto file = co_await disk_.open(kTreeFiles[copy], OpenMode::CREATE);
     if (!file.ok()) co_return file.err();
     files_[copy] = kj::mv(*file);

@@ -10,7 +10,7 @@
 
 namespace dfs::cold_test {
 
-enum class Call { READ, MANIFEST, LIST, PUT, SEAL, REMOVE, SYNC_CHAIN };
+enum class Call { READ, MANIFEST, LIST, PUT, SEAL, REMOVE, SYNC_CHAIN, SUMMARY };
 
 struct CallScript {
   std::map<Call, size_t> received;
@@ -59,6 +59,10 @@ class ScriptedFragments final : public schema::Fragments::Server {
   kj::Promise<void> syncChain(SyncChainContext context) override {
     return forward(Call::SYNC_CHAIN, &FragmentService::syncChain, context);
   }
+  kj::Promise<void> summary(SummaryContext context) override {
+    return forward(Call::SUMMARY, &FragmentService::summary, context);
+  }
+  kj::Promise<void> confirm(ConfirmContext context) override { return real_.confirm(context); }
   kj::Promise<void> suspect(SuspectContext context) override { return real_.suspect(context); }
   kj::Promise<void> upload(UploadContext context) override {
     ++script_.received[Call::PUT];

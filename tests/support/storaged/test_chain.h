@@ -103,11 +103,37 @@ class FakeRegistry final : public schema::Registry::Server {
   FakeNames& names_;
 };
 
+class FakeGroup final : public schema::Group::Server {
+  // The group has one member, which always leads.
+ public:
+  explicit FakeGroup(FakeNames& names) : names_(names) {}
+  kj::Promise<void> watch(WatchContext context) override {
+    context.allowCancellation();
+    if (context.getParams().getKnown() != 0) return kj::NEVER_DONE;
+    auto state = context.getResults().initState();
+    state.setStamp(1);
+    toWire(names_.view.cluster, state.initCluster());
+    state.setTerm(1);
+    state.setSelf(1);
+    state.setLeader(1);
+    state.setServing(true);
+    state.initMembers(1)[0].setId(1);
+    return kj::READY_NOW;
+  }
+
+ private:
+  FakeNames& names_;
+};
+
 class FakeDoor final : public schema::NameDoor::Server {
  public:
   explicit FakeDoor(FakeNames& names) : names_(names) {}
   kj::Promise<void> registry(RegistryContext context) override {
     context.getResults().setRegistry(kj::heap<FakeRegistry>(names_));
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> group(GroupContext context) override {
+    context.getResults().setGroup(kj::heap<FakeGroup>(names_));
     return kj::READY_NOW;
   }
 
