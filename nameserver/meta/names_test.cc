@@ -113,13 +113,14 @@ TEST(Create, RefusesANameWhoseHashIsFull) {
   // Method: 128 entries are put under the hash of a name by hand.
   TestWorld w;
   auto d = w.mkdir(1, "d").ino;
+  InodeId file(w.create(1, "f").ino);
   auto first = meta::firstCookie(bytesOf("x"));
   meta::Store store(w.kv);
   for (uint64_t i = 0; i < meta::kTiebreaks; ++i) {
-    store.putName(InodeId(d), first + i, {InodeId(77), Kind::FILE, std::to_string(i)});
+    store.putName(InodeId(d), first + i, {file, Kind::FILE, std::to_string(i)});
   }
   EXPECT_EQ(w.create(d, "x").err, Errno::NO_SPACE);
-  store.eraseName(InodeId(d), first + 5, InodeId(77));
+  store.eraseName(InodeId(d), first + 5, file);
   EXPECT_EQ(w.create(d, "x").err, Errno::OK);
   EXPECT_EQ(w.q.lookup(InodeId(d), bytesOf("x"))->cookie, first + 5);
 }

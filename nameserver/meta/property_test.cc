@@ -366,6 +366,7 @@ TEST(Property, RepeatsInAnyOrderGiveTheAnswersOfTheFirstTime) {
     auto which = random() % messages.size();
     ASSERT_EQ(w.apply(*messages[which]), results[which]);
   }
+  w.apply(*messages.back());  // The store records the time of the last entry.
   EXPECT_EQ(w.kv.digest(), digest);
   EXPECT_EQ(w.problems(), "");
 }
