@@ -51,14 +51,15 @@ kj::Promise<Outcome<uint32_t>> WriteCalls::write(FileHandle handle, uint64_t off
     part = kj::heap<DirectWrites::Part>(open->file.directWrites(), handle, how.tid);
   // The replay of an ended session's pages finds out whether their locks have passed on (S8).
   bool needsLocks = !how.fromWriteback || !open->file.hasStalePages();
-  if (needsLocks && open->lostLocks && how.fromWriteback) open->file.kernel().markStale();
-  if (needsLocks && open->lostLocks) return Result(Errno::IO);
   // For write-back the kernel picks any handle of the file.
   if (needsLocks && how.fromWriteback && openFiles_.mapperLostLocks(handle)) {
     open->file.kernel().markStale();
     open->file.loseData("its pages are shared with a program that has lost its locks");
+    files_.noteWriting(open->file);  // A rename or an unmount reports the loss, also after a crash.
+    files_.record(open->file);
     return Result(Errno::IO);
   }
+  if (needsLocks && open->lostLocks) return Result(Errno::IO);
   if (auto err = writeRefusal(*open); err != Errno::OK && !how.fromWriteback) return Result(err);
   Requester requester{kj::mv(unprivileged), open->lockEra};
   WriteRequest request{kj::addRef(open->file),  offset,      kj::mv(data), how, kj::mv(requester),

@@ -294,13 +294,14 @@ class Recover(LiveMount):
             mapping[:4] = b'lost'
             self.crash()
         self.fails(file.close)
+        self.fails(other.close)
         self.fails(os.rename, MOUNT / 'mapped', MOUNT / 'good')
         self.assertEqual((self.other / 'mapped').read_text(), 'synced')
 
     def test_a_mapping_that_lost_its_lock_cannot_store_through_a_newer_one(self):
         old = self.synced('mapped')
         self.lose_a_lock(old)
-        with contextlib.suppress(OSError), old, mmap.mmap(old.fileno(), 6) as old_mapping:
+        with self.assertRaises(OSError) as raised, old, mmap.mmap(old.fileno(), 6) as old_mapping:
             self.crash()
             (self.other / 'mapped').write_text('theirs')
             with open(MOUNT / 'mapped', 'r+b') as new, mmap.mmap(new.fileno(), 6) as new_mapping:
@@ -308,7 +309,7 @@ class Recover(LiveMount):
                 with open('/proc/self/mem', 'r+b', 0) as memory:  # an error, where a plain store could get SIGBUS
                     os.pwrite(memory.fileno(), b'stale', ctypes.addressof(ctypes.c_char.from_buffer(old_mapping)))
         self.assertEqual((seen, (self.other / 'mapped').read_text()), (b'theirs', 'theirs'))
-        self.assertIn('not everything was saved', dfs('umount', MOUNT, code=1))
+        self.assertEqual(raised.exception.errno, errno.EIO)
 
     def test_a_thread_that_outlives_the_crash_holds_up_nobody(self):
         (self.other / 'empty').touch()
