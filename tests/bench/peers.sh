@@ -148,6 +148,7 @@ data_crosses() { # DEVICE TIMES: written data passes that device of the servers 
 }
 
 # ---- dfs ---------------------------------------------------------------------
+export DFS_OPTION=${DFS_OPTION-recover} # Users' mounts recover from crashes by default, unlike those of dfs dev.
 dev() { in_net "$DFS_BUILD/tools/dfs" dev "$@" --root "$home/cluster"; }
 dev_up() { # [OPTION...]: starts whatever is not running
   local tag pid
