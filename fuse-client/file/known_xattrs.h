@@ -1,8 +1,11 @@
 #pragma once
-// Which extended attributes one file is known not to have, so that a write need not ask for security.capability. Right only under the
-// lease: another session's change recalls that.
+// Tracks which extended attributes one file is known not to have, so that a write need not ask for
+// security.capability. The knowledge is valid only under the file's lease, which a change by
+// another session recalls.
 //
-// Thread: the loop's; a value. Owner: File. Invariant: an answer counts only if no change of this mount began or ended since its mark().
+// Thread: the loop's; a value. Owner: File.
+// Invariant: a reply counts only if no change by this mount began or ended since the mark() that
+// was taken for its request.
 
 #include <cstdint>
 
@@ -13,14 +16,15 @@ class KnownXattrs {
   bool none() const { return !some_ && changing_ == 0; }
   bool noCapability() const { return (!some_ || !capability_) && changing_ == 0; }
 
-  uint64_t mark() const { return changes_; }  // taken before a question
+  uint64_t mark() const { return changes_; }  // Take this before sending a request.
   void told(bool some, uint64_t mark) {
     some_ = some || mark != changes_;
     capability_ = true;
   }
   void toldNoCapability(uint64_t mark) { capability_ = capability_ && mark != changes_; }
 
-  uint64_t beginChange() {  // the mark of its answer
+  uint64_t beginChange() {
+    // Returns the mark to pass to changed() with this change's reply.
     ++changing_;
     return ++changes_ + 1;
   }
@@ -28,11 +32,12 @@ class KnownXattrs {
     --changing_;
     ++changes_;
   }
-  void changed(bool some, uint64_t mark) { told(some || changing_ != 0, mark); }  // after endChange()
+  void changed(bool some, uint64_t mark) { told(some || changing_ != 0, mark); }
+  // Call this after endChange().
 
  private:
   bool some_ = true;
-  bool capability_ = true;  // security.capability may be among them
+  bool capability_ = true;  // The file's attributes may include security.capability.
   uint32_t changing_ = 0;
   uint64_t changes_ = 0;
 };

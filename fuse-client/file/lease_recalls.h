@@ -1,9 +1,10 @@
 #pragma once
-// Releases file leases when they are recalled, idle or unwanted, and claims the others after a reconnect (G).
+// Releases file leases when they are recalled, idle or unwanted, and reclaims the remaining leases
+// after a reconnect (rules G).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: a lease is released only when the file is clean or its writes are suspended, and the kernel caches no attributes
-// of it (Y1, G17, V5).
+// Invariant: a lease is released only when the file is clean or its writes are suspended, and the
+// kernel caches none of its attributes (Y1, G17, V5).
 
 #include "common/base/env.h"
 #include "fuse-client/file/file_leases.h"
@@ -22,8 +23,11 @@ namespace dfs {
 class LeaseRecalls final : public Mutations::Listener, public Flusher::Listener {
  public:
   struct Listener {
-    virtual bool mayTakeWrites(File& file) = 0;  // otherwise suspending them would lose them
-    virtual void takeWrites(File& file, Flusher::Cause cause) = 0;  // for a replay (S8)
+    virtual bool mayTakeWrites(File& file) = 0;
+    // Returns false if suspending the file's writes would lose them.
+
+    virtual void takeWrites(File& file, Flusher::Cause cause) = 0;
+    // Takes over the file's uncommitted writes in order to replay them (S8).
 
    protected:
     ~Listener() = default;
@@ -40,9 +44,10 @@ class LeaseRecalls final : public Mutations::Listener, public Flusher::Listener 
   void recall(InodeId ino, uint64_t sequence);
   Task<void> report(InodeId ino, uint64_t sequence,
                     schema::Callback::ReportResults::Builder results);
-  // In place of a recall, if the file is being written and keeps its committed size (G15).
-  void releaseIdle(File& file);    // REQUIRES: held, and file.idle()
-  void addClaims(Claims& claims);  // leases and pins
+  // Reports the file's size, allocated bytes and mtime in place of a recall, if the file is being
+  // written within its committed size (G15) or is stuck (G17).
+  void releaseIdle(File& file);    // REQUIRES: the lease is held, and file.idle().
+  void addClaims(Claims& claims);  // Adds the leases and pins to reclaim.
   void interrupt(File& file, Flusher::Cause cause) override;
   void grantAbandoned(InodeId file, uint64_t sequence) override { recall(file, sequence); }
 
@@ -51,7 +56,7 @@ class LeaseRecalls final : public Mutations::Listener, public Flusher::Listener 
   Task<void> giveBack(kj::Own<File> file);
   Task<void> dropForRecall(kj::Own<File> file);
   Task<void> requestComes(kj::Own<File> file);
-  // A READ or WRITE after this one was called.
+  // Resolves when the next READ or WRITE of the file arrives.
   Task<void> sayReleasing(kj::Own<File> file);
   Task<void> releaseSuspended(kj::Own<File> file, std::set<ChainId> chains,
                               std::vector<BlockId> unpublished);

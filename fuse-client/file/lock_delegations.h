@@ -1,13 +1,14 @@
 #pragma once
-// The files whose POSIX locks this mount decides without the name server (G13): asks for that right where locks are frequent, and gives it
-// back with the locks that are held then. The locks themselves are in Locks.
+// Tracks lock delegations: the files whose POSIX locks this mount decides without the name
+// server (G13). It requests a delegation where locks are frequent, and returns it together with the
+// locks that are held at that time. The locks themselves are in Locks.
 //
 //   none -> asked for -> held -> being returned -> none
 //
 // Thread: the loop's. Owner: Locks. Times are bootMs.
 // Invariants:
-//   1. No lock RPC of a file is in flight from when it is asked for until it has been returned.
-//   2. A delegation ends with its connection; the next claims return it.
+//   1. No lock RPC for a file is in flight from the request for its delegation until the return.
+//   2. A delegation ends with its connection; reclaiming locks after the reconnect returns it.
 
 #include "fuse-client/meta/op_log.h"
 #include "fuse-client/remote/lock_client.h"
@@ -18,7 +19,8 @@ namespace dfs {
 
 class LockDelegations {
  public:
-  using LocksOf = kj::Function<std::vector<FileLock>(InodeId)>;  // the POSIX locks that are held
+  using LocksOf = kj::Function<std::vector<FileLock>(InodeId)>;
+  // Returns the POSIX locks that are held on a file.
 
   LockDelegations(Env& env, Session& session, OpLog& oplog, LockClient& server, LocksOf locksOf,
                   kj::TaskSet& tasks)
@@ -30,16 +32,22 @@ class LockDelegations {
         tasks_(tasks) {}
   KJ_DISALLOW_COPY(LockDelegations);
 
-  bool isDue(InodeId ino);  // counts an operation on its locks; true: there have been many
-  void ask(InodeId ino);    // REQUIRES: isDue(), and no operation on its locks is under way
+  bool isDue(InodeId ino);
+  // Counts a lock operation on the file. Returns true if a delegation should be requested.
+
+  void ask(InodeId ino);  // REQUIRES: isDue(), and no operation on the file's locks is in progress.
   void giveBack(InodeId ino);
 
-  bool covers(InodeId ino) const { return all_.contains(ino); }  // in any state but none
+  bool covers(InodeId ino) const { return all_.contains(ino); }
+  // Returns whether the file is in any state but "none".
+
   bool isHeld(InodeId ino) const;
-  kj::Promise<void> changed() { return changed_.next(); }  // one of these two, of some file
+  kj::Promise<void> changed() { return changed_.next(); }
+  // Resolves when covers() or isHeld() may have changed for some file.
 
   void used(InodeId ino, bool tookLock);  // REQUIRES: isHeld()
-  bool tookLock(InodeId ino) const;       // under the delegation that is held now
+  bool tookLock(InodeId ino) const;
+  // Returns whether a lock was taken under the current delegation.
 
  private:
   struct Delegation {

@@ -20,30 +20,31 @@ class PrefetchCandidates {
  public:
   using IsWanted = kj::Function<bool(InodeId, const MetadataCache::SmallFile&)>;
   PrefetchCandidates(MetadataCache& cache, uint64_t windowBytes, IsWanted isWanted);
-  // windowBytes: of one run. isWanted: false for a file that was read or prefetched.
+  // `windowBytes` limits the prefetch for one run. `isWanted` returns false for a file that has
+  // been read or prefetched.
   KJ_DISALLOW_COPY(PrefetchCandidates);
 
   std::vector<InodeId> after(InodeId ino, InodeId directory, bool isHit, uint64_t creditBytes);
-  // Call it at the first read of each small file. They come in fetch order; some may be unwanted,
-  // or named twice.
+  // Returns the files to prefetch, in fetch order. Some may be unwanted, or appear twice. Call this
+  // at the first read of each small file.
 
  private:
   struct Wanted {
     std::vector<InodeId> files;
-    bool isOutOfBytes = false;  // there are more
+    bool isOutOfBytes = false;  // The byte limit has excluded further files.
   };
 
   bool isDirectoryDue(InodeId directory);
   std::vector<InodeId> siblings(InodeId ino, InodeId directory, uint64_t bytesMax);
   Wanted wantedAmong(InodeId directory, size_t count, uint64_t bytesMax,
-                     kj::FunctionParam<InodeId(size_t)> nth);  // n counts from 1
+                     kj::FunctionParam<InodeId(size_t)> nth);  // `nth` counts from 1.
 
   MetadataCache& cache_;
   const uint64_t windowBytes_;
   IsWanted isWanted_;
   std::array<FileRun, 2> runs_;
-  std::set<InodeId> missedIn_;  // directories, lately
-  bool wasHit_ = false;         // the previous file
+  std::set<InodeId> missedIn_;  // The directories with a recent miss.
+  bool wasHit_ = false;         // The previous file had been prefetched.
 };
 
 }  // namespace dfs

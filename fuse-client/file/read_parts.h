@@ -15,17 +15,18 @@ using ReadResult = Outcome<kj::Array<kj::byte>>;
 
 class ReadParts {
  public:
-  // In file order.
+  // Parts must be added in file order.
   void addStored(uint32_t bytes, kj::Promise<ReadResult> data);
   void addZeros(uint32_t bytes);
 
   kj::Promise<ReadResult> join() &&;
-  // A single stored part is not copied. NO_BLOCK: a part is missing or short, and none has another error.
+  // Returns the assembled bytes. A single stored part is not copied. Fails with NO_BLOCK if a part
+  // is missing or short, and no part has another error.
 
  private:
   struct Part {
     uint32_t bytes;
-    std::optional<kj::Promise<ReadResult>> data;  // null: zeros
+    std::optional<kj::Promise<ReadResult>> data;  // Null stands for zeros.
   };
   static Task<ReadResult> concatenate(std::vector<Part> parts);
 

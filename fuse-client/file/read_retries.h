@@ -14,7 +14,7 @@ namespace dfs {
 class ReadRetries {
  public:
   void noteMissing(std::vector<ReadSlice> slices, const DataVersion& version) {
-    // At least one of their blocks was absent or too short.
+    // Records that at least one block of these slices was absent or too short.
     failures_ = isRepeat(slices) ? failures_ + 1 : 1;
     failed_ = std::move(slices);
     version_ = version;
@@ -22,13 +22,13 @@ class ReadRetries {
 
   bool isExhausted(const std::vector<ReadSlice>& slices, const DataVersion& version,
                    bool isLeased) const {
-    // Exactly these stored ranges were missing so often in a row that they are lost.
+    // Returns whether exactly these ranges were missing so often in a row that they count as lost.
     auto triesMax = isLeased ? kLeasedTriesMax : version == version_ ? 1 : kChangingTriesMax;
     return isRepeat(slices) && failures_ >= triesMax;
   }
 
  private:
-  static constexpr uint32_t kLeasedTriesMax = 3;  // nobody else can say more
+  static constexpr uint32_t kLeasedTriesMax = 3;  // Under the lease, no newer block map exists.
   // A file that keeps changing may be truncated and extended between two fetches of its block map.
   static constexpr uint32_t kChangingTriesMax = 16;
 

@@ -1,5 +1,6 @@
 #pragma once
-// Reads file contents: resolves the block map, reads the blocks, and restarts if the result is outdated by then (C9, V7).
+// Reads file contents. It resolves the block map, reads the blocks, and restarts if the result is
+// outdated by then (C9, V7).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -20,13 +21,13 @@ class Reader {
  public:
   Reader(Env& env, Session& session, BlockSource& storage, MetadataCache& cache,
          MetadataClient& metadata, RecentWrites& recentWrites, kj::TaskSet& tasks,
-         FileLeases* leases = nullptr,  // null: this client takes none
+         FileLeases* leases = nullptr,  // Null if this client takes no leases.
          uint32_t readAheadPieceBytes = kReadBytesMax);
   KJ_DISALLOW_COPY(Reader);
 
   Task<ReadResult> read(kj::Own<File> file, uint64_t offset, uint32_t bytes, ReadHow how = {},
                         bool readsAhead = false);
-  // As Vfs::read.
+  // See Vfs::read().
   ReadAhead& readAhead() { return readAhead_; }
 
  private:
@@ -34,11 +35,11 @@ class Reader {
   struct Operation;
 
   // The steps of read(), which keeps their arguments alive.
-  Task<void> holdOffWriters(Operation& op);  // those that have overtaken the read
+  Task<void> holdOffWriters(Operation& op);  // Waits for the writers that have overtaken the read.
 
   Task<ReadResult> readBlocks(Operation& op, ResolvedMap& map);
-  // Expires the map, so that read() restarts, if a block is missing, unsynced writes may be lost, or
-  // the kernel must first learn the file's size.
+  // Expires the map, so that read() restarts, if a block is missing, unsynced writes may be lost,
+  // or the kernel must first learn the file's size.
 
   kj::Promise<ReadResult> fetch(const Operation& op, const ResolvedMap& map,
                                 const DataVersion& version);

@@ -1,11 +1,13 @@
 #pragma once
-// The contents of small files that this mount has just written, for their first read. The kernel drops a file's pages when it sees the
-// new mtime, and never keeps a page that was written in part, so that read would go to the stores.
+// Caches the contents of small files that this mount has just written, for their first read. That
+// read would otherwise go to the stores, because the kernel drops a file's pages when it sees the
+// new mtime, and never keeps a partly written page.
 //
 // Thread: the loop's. Owner: FileTable.
 // Invariants:
-//   1. A copy is the whole file. It is served only under the lease that it was written under, and if nothing else has changed the file.
-//   2. All copies together stay within the budget; the oldest give way.
+//   1. A copy holds the whole file. It is served only under the lease under which it was written,
+//      and only if nothing else has changed the file.
+//   2. All copies together stay within the budget; the oldest are evicted first.
 
 #include "fuse-client/file/file.h"
 
@@ -23,19 +25,22 @@ class RecentWrites {
   KJ_DISALLOW_COPY(RecentWrites);
 
   void add(File& file, uint64_t sizeBefore, uint64_t offset, kj::ArrayPtr<const kj::byte> data);
-  // A write that has its place in the file, and is counted in File::changes(). If it fails, forget() must follow.
+  // Adds a write whose offset is final, and which File::changes() has counted. If the write then
+  // fails, the caller must call forget().
   kj::Maybe<kj::Array<kj::byte>> read(File& file, uint64_t offset, uint32_t bytes);
-  // Null: ask the stores. A read up to the end drops the copy: the kernel has it then. REQUIRES: the session's lease is valid.
+  // Returns null if the caller must ask the stores. A read up to the end of the file drops the
+  // copy, since the kernel then has the data. REQUIRES: the session's lease is valid.
   void forget(InodeId ino);
 
   uint64_t bytesMax() const { return bytesMax_; }
-  void leaveRoom(
-      uint64_t bytes);  // so much of the budget, at most all, is in other use from now on
+  void leaveRoom(uint64_t bytes);
+  // Sets how much of the budget is in other use, and evicts copies to fit.
+  // REQUIRES: bytes <= bytesMax()
 
  private:
   struct Copy {
     InodeId ino;
-    uint64_t changes = 0;  // of the file, with the last write in here
+    uint64_t changes = 0;  // File::changes() as of the last write in this copy.
     uint32_t losses = 0;
     std::vector<kj::byte> data = {};
 
@@ -45,7 +50,7 @@ class RecentWrites {
   const uint64_t bytesMax_;
   uint64_t bytes_ = 0;
   uint64_t otherBytes_ = 0;
-  std::list<Copy> copies_;  // the oldest first
+  std::list<Copy> copies_;  // The oldest comes first.
   std::unordered_map<uint64_t, std::list<Copy>::iterator> byInode_;
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// Block lists from the name server.
+// Converts block map entries ("rows") to and from the wire, and fetches them from the name server.
 //
 // Thread: the loop's.
 
@@ -14,6 +14,7 @@ void putRows(BlockMap& map, capnp::List<schema::Row>::Reader rows, uint64_t firs
 void toWire(uint64_t index, const FileRow& row, schema::Row::Builder to);
 
 Task<Errno> ensureRows(MetadataClient& metadata, kj::Own<File> file, uint64_t first, uint64_t last);
-// Under the lease, for a file whose block list was too long to come with it: fetches those rows unless they are known.
+// Fetches those entries of a leased file's block map, unless they are known. This is needed if the
+// map was too long to come with the lease.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// SEEK_DATA and SEEK_HOLE: by the block list, and within a block by what its stores report. A unit of zeros is a hole.
+// Implements SEEK_DATA and SEEK_HOLE by the block map, and within a block by what its stores
+// report. A unit of zeros counts as a hole.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -16,10 +17,10 @@ class Seeker {
   KJ_DISALLOW_COPY(Seeker);
 
   Task<Outcome<kj::Maybe<uint64_t>>> seek(kj::Own<File> file, uint64_t offset,
-                                          bool data);  // as Vfs::seek
+                                          bool data);  // See Vfs::seek().
   Task<Outcome<kj::Maybe<uint64_t>>> seekUnits(const BlockMap& map, uint64_t offset, bool data,
                                                uint64_t view);
-  // The map outlives it, and may change meanwhile.
+  // `map` must outlive the task, and may change while it runs.
 
  private:
   using Which = PendingIo::Which;

@@ -1,8 +1,9 @@
 #pragma once
-// Which files an SQLite lock protects (V11). SQLite locks DATABASE and DATABASE-shm, but writes DATABASE-journal and DATABASE-wal too.
-// A program that has lost its lock must not touch these: the next one to open the database would apply its stale pages.
+// Determines which files an SQLite lock protects (V11). SQLite locks DATABASE and DATABASE-shm, but
+// also writes DATABASE-journal and DATABASE-wal. A program that has lost its lock must not touch
+// the latter two, or the next program to open the database would apply its stale pages.
 //
-// Thread: the loop's. Owner: Client. It keeps no state, and goes by the names that this mount knows.
+// Thread: the loop's. Owner: Client. It keeps no state, and uses the names that this mount knows.
 
 #include "fuse-client/file/locks.h"
 #include "fuse-client/kernel/inode_map.h"
@@ -15,12 +16,14 @@ class SqliteFence {
 
   bool refuses(uint32_t process, InodeId directory, const std::string& name) const;
   bool refuses(uint32_t process, InodeId ino) const;
-  // That is the journal of a database on which the process has lost a lock. Process 0: any.
+  // Both return whether the file is the journal or write-ahead log of a database on which the
+  // process has lost a lock. Process 0 stands for any process.
 
-  bool isJournalOf(InodeId ino, InodeId database) const;  // or its write-ahead log
+  bool isJournalOf(InodeId ino, InodeId database) const;  // A write-ahead log counts too.
   std::vector<InodeId> locksProtecting(const std::string& name, uint64_t fromMs,
                                        uint64_t toMs) const;
-  // LockHolders::heldBetween(), without the databases that a file of that name is no part of.
+  // Returns the files of LockHolders::heldBetween(), except for the databases to which a file named
+  // `name` cannot belong.
 
  private:
   const Locks& locks_;

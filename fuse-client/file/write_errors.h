@@ -1,8 +1,9 @@
 #pragma once
-// Who has yet to hear that acknowledged writes to one file were lost (Y11).
+// Tracks which callers must still be told that acknowledged writes to one file were lost (Y11).
 //
 // Thread: the loop's. Owner: File.
-// Invariant: only an fsync clears the error of an open file. A close reports it too, but may be that of a child process.
+// Invariant: only an fsync clears the error of an open file. A close reports the error too, but
+// does not clear it, because the close may come from a child process.
 
 #include "fuse-client/vfs/vfs.h"
 
@@ -20,11 +21,12 @@ class WriteErrors {
     reported_ = hasFailedMountSync_ = false;
   }
   void fence(const std::set<FileHandle>& open) {
-    // Nothing is lost, but these must not go on writing.
+    // Makes further writes through these handles fail, although no data was lost.
     for (auto handle : open) ofHandles_[handle] = Errno::IO;
   }
   Errno of(FileHandle handle) const {
-    // What a write through it fails with. One that was opened after the loss may write.
+    // Returns the error with which writes through the handle fail. A handle that was opened after
+    // the loss may write.
     auto found = ofHandles_.find(handle);
     return found == ofHandles_.end() ? Errno::OK : found->second;
   }
@@ -36,32 +38,35 @@ class WriteErrors {
   bool unreported() const { return ofFile_ != Errno::OK && !reported_; }
 
   Errno report(FileHandle handle) {
-    // For other calls than fsync: the handle's own error, or one that nobody has heard of and no handle has.
+    // Returns the error for a call other than fsync. That is the handle's own error, or the file's
+    // if it is unreported and no handle has an error.
     auto err = ofHandles_.empty() && !reported_ ? ofFile_ : of(handle);
     reported_ |= err != Errno::OK;
     return err;
   }
   Errno takeForSync(FileHandle handle) {
-    // Handle 0 speaks for the file: it reports the errors of all handles, and leaves them.
+    // Handle 0 stands for the file: it reports the error of any handle, without clearing it.
     auto own = handle == 0 && !ofHandles_.empty() ? ofHandles_.begin()->second : of(handle);
     ofHandles_.erase(handle);
     auto shared = std::exchange(ofFile_, Errno::OK);
     return own != Errno::OK ? own : shared;
   }
   Errno takeForMount(bool isFsync) {
-    // For an fsync of the root, or an unmount. The error stays for the file's own fsync.
+    // Returns the error for an fsync of the root or an unmount. The error stays for the file's own
+    // fsync.
     if (!(isFsync ? isDueToMount() : unreported())) return Errno::OK;
     reported_ = hasFailedMountSync_ = true;
     return ofHandles_.empty() ? ofFile_ : ofHandles_.begin()->second;
   }
   Errno reportForName() {
-    // Before a link or rename (O3). Whoever else has heard of the error may be another program.
+    // Returns the error for a link or rename (O3), even if it has been reported, since that report
+    // may have gone to another program.
     reported_ = true;
     return ofFile_;
   }
   void released(FileHandle handle) { ofHandles_.erase(handle); }
   void discarded() {
-    // The contents, by a truncation to 0 or a removal.
+    // Call this when a truncation to 0 or a removal has discarded the contents.
     ofFile_ = Errno::OK;
   }
 
@@ -83,9 +88,9 @@ class WriteErrors {
 
  private:
   std::map<FileHandle, Errno> ofHandles_;
-  Errno ofFile_ = Errno::OK;  // for the next fsync through any handle
+  Errno ofFile_ = Errno::OK;  // The next fsync through any handle reports it.
   bool reported_ = false;
-  bool hasFailedMountSync_ = false;  // the file's error does so once
+  bool hasFailedMountSync_ = false;  // The file's error fails only one sync of the whole mount.
 };
 
 }  // namespace dfs

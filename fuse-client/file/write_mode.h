@@ -1,5 +1,6 @@
 #pragma once
-// When a write is answered, and whether it asks the stores for their sync (Y2). WriteCalls computes it.
+// Says when a write is answered, and whether it asks the stores to sync (Y2). WriteCalls computes
+// it.
 //
 // Thread: the loop's; a value.
 
@@ -7,13 +8,13 @@ namespace dfs {
 
 struct WriteMode {
   enum class Reply {
-    EARLY,  // if there is room, before the stores have the data
+    EARLY,  // Before the stores have the data, if there is room.
     WHEN_STORED,
     AFTER_FDATASYNC,
     AFTER_FSYNC,
   };
   Reply reply = Reply::WHEN_STORED;
-  bool isSyncWaiting = false;  // a sync that came later waits for it: PendingIo::expectSync()
+  bool isSyncWaiting = false;  // A later sync waits for this write. See PendingIo::expectSync().
 
   bool mayReplyEarly() const { return reply == Reply::EARLY; }
   bool isDurable() const { return reply == Reply::AFTER_FDATASYNC || reply == Reply::AFTER_FSYNC; }

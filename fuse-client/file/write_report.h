@@ -1,7 +1,8 @@
 #pragma once
-// What the change feed has yet to learn about one file's writes and closes (I4).
+// Tracks the writes and closes of one file that have not yet been reported to the change feed (I4).
 //
-// Thread: the loop's; a value. Owner: File. `changes` and `losses` are the File's counts, and times are bootMs.
+// Thread: the loop's; a value. Owner: File. `changes` and `losses` are the File's counters, and
+// times are bootMs.
 // Invariant: a close stays pending until it is reported, unless a write before it was lost.
 
 #include <cstdint>
@@ -17,13 +18,14 @@ class WriteReport {
     uint64_t number;
   };
 
-  void changed(uint32_t losses,
-               uint64_t nowMs) {  // by a program, which has created, written or truncated it
+  void changed(uint32_t losses, uint64_t nowMs) {
+    // Records that a program has created, written or truncated the file.
     if (!lossesAtChange_) lossesAtChange_ = losses;
     isChangedSinceClose_ = true;
     lastMs_ = nowMs;
   }
-  void closed(uint64_t nowMs) {  // by its last writer
+  void closed(uint64_t nowMs) {
+    // Records that the file's last writer has closed it.
     close_ = {lossesAtChange_.has_value(), nowMs, ++closes_};
     isChangedSinceClose_ = false;
     lastMs_ = nowMs;
@@ -34,7 +36,7 @@ class WriteReport {
   }
 
   std::optional<Close> pendingClose(uint32_t losses, bool isOpenForWrite) {
-    // None while the file is being written again.
+    // Returns the close to report. There is none while the file is being written again.
     if (close_ && lossesAtChange_.value_or(losses) != losses && !isChangedSinceClose_) discard();
     if (isChangedSinceClose_ && (isOpenForWrite || lossesAtChange_ != losses)) return std::nullopt;
     return close_;
@@ -45,18 +47,23 @@ class WriteReport {
     if (!isChangedSinceClose_) lossesAtChange_.reset();
   }
 
-  void noted(uint64_t changes) { notedChanges_ = changes; }  // a FileNote reports all writes so far
+  void noted(uint64_t changes) { notedChanges_ = changes; }
+  // Records that a FileNote reports all writes so far.
+
   bool isNoted(uint64_t changes) const { return notedChanges_ == changes; }
-  uint64_t lastMs() const { return lastMs_; }  // of a change or close; 0: unknown
+  uint64_t lastMs() const { return lastMs_; }
+  // Returns the time of the last change or close, or 0 if it is unknown.
 
   struct Watched {
-    uint64_t version = 0;  // as Session::watchedVersion()
+    uint64_t version = 0;  // Session::watchedVersion() when `isWatched` was determined.
     bool isWatched = false;
   };
   Watched& watched() { return watched_; }
 
  private:
-  std::optional<uint32_t> lossesAtChange_;  // at the first one that no reported close covers
+  std::optional<uint32_t> lossesAtChange_;
+  // `losses` at the first change that no reported close covers.
+
   bool isChangedSinceClose_ = false;
   std::optional<Close> close_;
   uint64_t closes_ = 0;

@@ -1,9 +1,11 @@
 #pragma once
-// Room for READs and WRITEs that the kernel sends of its own accord: read-ahead, and the pieces of O_DIRECT calls.
+// Adjusts the kernel's limit on background requests, which are the READs and WRITEs of read-ahead
+// and the pieces of O_DIRECT calls.
 //
-// The kernel has only so many of them under way at a time, and then stops every larger read of the mount. Those that have waited here
-// for a second, for a storage daemon that is away, shall take no place of others: the kernel's bound grows with them. It is small
-// otherwise, for each holds memory here.
+// Once that many are in progress, the kernel blocks every larger read on the mount. Requests that
+// have waited here for a second, as for an unreachable store, should not crowd out the others, so
+// the limit grows with their number. Otherwise it stays small, because each request holds memory
+// here.
 //
 // Thread: the loop's. Owner: FuseOps.
 
@@ -19,7 +21,7 @@ namespace dfs {
 class BackgroundRoom {
  public:
   class Place {
-    // Of one that waits for long.
+    // Counts one long-waiting request for as long as this object exists.
    public:
     explicit Place(BackgroundRoom& room) : room_(room) { room_.changed(1); }
     ~Place() noexcept(false) { room_.changed(-1); }
@@ -30,18 +32,19 @@ class BackgroundRoom {
   };
 
   void setBy(kj::Function<void(uint32_t)> tellKernel) { tellKernel_ = kj::mv(tellKernel); }
-  // Without it the bound stays.
+  // Sets the function that gives the kernel a new limit. Without it the limit never changes.
 
  private:
   void changed(int32_t by);
 
   uint32_t waiting_ = 0;
-  uint32_t bound_ = kBackgroundMax;  // as the kernel was told
+  uint32_t bound_ = kBackgroundMax;  // The limit that the kernel was last given.
   kj::Maybe<kj::Function<void(uint32_t)>> tellKernel_;
 };
 
 kj::Maybe<kj::AutoCloseFd> openFuseControl(uint32_t deviceMajor, uint32_t deviceMinor);
-// The kernel's settings for the mount with that minor number. Nothing if this process may not have them.
+// Opens the fusectl directory of the mount with that device number. Returns null if this process
+// has no access to it.
 void tellBackgroundBound(int control, uint32_t bound);
 
 }  // namespace dfs

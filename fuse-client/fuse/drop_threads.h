@@ -1,11 +1,14 @@
 #pragma once
-// Threads for what may wait for pages of a file: calls of one file in order, those of different files beside each other.
+// A thread pool for calls that may wait for a file's pages. The calls of one file run in order, and
+// those of different files run in parallel.
 //
-// A call hangs where the kernel cannot have a page: a dirty one of a file whose storage daemons are away, or one that a READ
-// holds. That holds up its own file alone, until kDropThreadsMax files hang. Then the calls of all others wait too, in the order in
-// which their files came, and go on with the first that hangs no more: what a program is told stays right, but it is told late.
+// A call blocks while the kernel cannot get a page, such as a dirty page of a file whose stores are
+// unreachable, or a page that a READ holds. That delays only the call's own file, until
+// kDropThreadsMax files are blocked. Then all other files queue in order of arrival for the first
+// thread that becomes free. Programs still get correct results, but later.
 //
-// Thread: made, used and destroyed on the loop's; the calls run on threads of their own, which are started when they are needed.
+// Thread: created, used and destroyed on the loop's. The calls run on threads of their own, which
+// are started on demand.
 // Owner: Invalidator, InodeProbe.
 
 #include "common/base/limits.h"
@@ -25,19 +28,21 @@ class DropThreads {
  public:
   explicit DropThreads(uint32_t threadsMax = kDropThreadsMax) : threadsMax_(threadsMax) {}
   ~DropThreads() noexcept(false);
-  // Waits for the calls that are under way.
+  // Waits for the calls that are running.
   KJ_DISALLOW_COPY(DropThreads);
 
   using Call = kj::Function<void(bool wanted)>;
-  // wanted: somebody still waits for it.
+  // `wanted` says whether the caller still waits for the call's promise.
   kj::Promise<void> run(uint64_t file, Call call);
-  kj::Promise<void> run(Call call) { return run(--lastUnordered_, kj::mv(call)); }  // in no order
+  kj::Promise<void> run(Call call) { return run(--lastUnordered_, kj::mv(call)); }
+  // Runs a call that is not ordered with any other.
+
   void end();
-  // Starts nothing more: what waits in line counts as done, what is under way goes on. Returns at once.
+  // Starts no more calls, and returns at once. Queued calls count as done, and running calls go on.
   bool ended() const;
-  // After end(): nothing is under way.
+  // Returns whether end() was called and all threads have finished.
   bool idle() const;
-  // Nothing is under way or in line.
+  // Returns whether no call is running or queued.
 
  private:
   struct Waiting {
@@ -45,8 +50,8 @@ class DropThreads {
     kj::Own<kj::CrossThreadPromiseFulfiller<void>> done;
   };
   struct Shared {
-    std::map<uint64_t, std::deque<Waiting>> files;  // with a call in line, or under way
-    std::deque<uint64_t> ready;                     // those of them at which no thread is
+    std::map<uint64_t, std::deque<Waiting>> files;  // The files with a queued or running call.
+    std::deque<uint64_t> ready;                     // Those of them for which no call is running.
     uint32_t threads = 0;
     uint32_t busy = 0;
     bool end = false;
@@ -54,7 +59,7 @@ class DropThreads {
   void work();
 
   const uint32_t threadsMax_;
-  uint64_t lastUnordered_ = 0;  // counts down, to stay clear of node ids
+  uint64_t lastUnordered_ = 0;  // Counts down, to avoid collisions with node ids.
   kj::MutexGuarded<Shared> shared_;
   std::vector<kj::Own<kj::Thread>> threads_;
 };

@@ -1,6 +1,6 @@
 #pragma once
-// System calls of the mount on its own files, for what no FUSE notification can do (V7): read the
-// kernel's size of a file, lower it, and take the inode lock.
+// Makes system calls on the mount's own files, to do what no FUSE notification can (V7): read the
+// kernel's size of a file, lower that size, and take the inode lock.
 //
 //   statx(AT_STATX_DONT_SYNC)   returns the cached size, without a request
 //   statx(AT_STATX_FORCE_SYNC)  sends a GETATTR, and returns when its reply has been applied
@@ -29,8 +29,10 @@ class InodeProbe {
   ~InodeProbe() noexcept(false);
   KJ_DISALLOW_COPY(InodeProbe);
 
-  void mounted(const MountLine& mount) { mount_ = mount; }  // until then no file can be opened
-  void end();                                               // as DropThreads::end; unlocks all
+  void mounted(const MountLine& mount) { mount_ = mount; }
+  // No file can be opened before this call.
+
+  void end();  // Works like DropThreads::end(), and releases all inode locks.
   bool ended() const { return threads_.ended(); }
   bool idle() const { return threads_.idle(); }
   bool isOwnThread(int32_t tid) { return jobOf(tid) != nullptr; }
@@ -38,25 +40,26 @@ class InodeProbe {
   void restore(schema::FuseState::Reader from);
   void recordIn(Recorder recorder) { recorder_ = recorder; }
 
-  // As in KernelCaches.
+  // KernelCaches describes these four.
   Task<std::optional<uint64_t>> cachedSize(InodeId ino);
   Task<bool> offerAttributes(InodeId ino, uint64_t size, kj::Maybe<Attr> others);
   void withdrawOffers(InodeId ino);
   Task<kj::Own<InodeHold>> lockInode(InodeId ino);
 
-  // True: the request is one of these calls', and is answered here.
+  // These return true if the request comes from one of the probe's calls, and is answered here.
   bool lookup(fuse_req_t req);
   bool getattr(fuse_req_t req, fuse_ino_t node);
   bool setattr(fuse_req_t req);
   bool getxattr(fuse_req_t req, fuse_ino_t node);
-  uint64_t forget(fuse_ino_t node, uint64_t lookups);  // returns those that the Vfs has counted
+  uint64_t forget(fuse_ino_t node, uint64_t lookups);
+  // Subtracts the probe's own lookups, and returns the rest, which the Vfs has counted.
 
  private:
   struct Inode;
   struct Job;
   struct Progress;
 
-  Task<kj::Own<Inode>> open(InodeId ino);  // null: that is not possible
+  Task<kj::Own<Inode>> open(InodeId ino);  // Yields null if the file cannot be opened.
   kj::Promise<void> start(kj::Own<Job> job, kj::Function<void(Progress&)> call);
   Job* jobOf(fuse_req_t req) { return jobOf(fuse_req_ctx(req)->pid); }
   Job* jobOf(int32_t tid);
@@ -68,11 +71,13 @@ class InodeProbe {
   kj::Timer& timer_;
   Recorder recorder_;
   std::optional<MountLine> mount_;
-  std::map<InodeId, Inode*> inodes_;           // open, or being opened
-  std::map<fuse_ino_t, uint64_t> aliasCount_;  // lookups that the kernel has counted for aliases
-  DropThreads threads_{UINT32_MAX};            // a call may wait for one that was started later
-  std::vector<kj::Own<Job>> jobs_;             // until their calls have returned
-  std::set<Job*> offers_;                      // not withdrawn
+  std::map<InodeId, Inode*> inodes_;  // The files that are open or being opened.
+  std::map<fuse_ino_t, uint64_t> aliasCount_;
+  // The lookups that the kernel has counted for the names by which the probe opens files.
+
+  DropThreads threads_{UINT32_MAX};  // Unlimited, because a call may wait for a later call.
+  std::vector<kj::Own<Job>> jobs_;   // Each job stays until its call has returned.
+  std::set<Job*> offers_;            // The offers that have not been withdrawn.
 };
 
 }  // namespace dfs

@@ -1,10 +1,10 @@
 #pragma once
 // Lets sync(2), syncfs(2) and umount(2) reach a mount on kernels that pass them only to the type
-// `fuseblk` (Y5). That type needs a block device, so the mount gets an empty loop device that nothing
-// reads or writes.
+// `fuseblk` (Y5). That type needs a block device, so the mount gets an empty loop device that
+// nothing reads or writes.
 //
 // Thread: any; the calls block briefly. They need root, and report every failure by their result.
-// Invariant: the kernel frees the loop device when the last of this object and the mount has gone,
+// Invariant: the kernel frees the loop device once both the LoopDevice and the mount are gone,
 // however the process ends.
 
 #include <kj/function.h>
@@ -16,7 +16,8 @@
 namespace dfs {
 
 bool syncNeedsBlockDevice();
-// Asks the kernel whether it sends SYNCFS to `fuseblk` mounts, and to no others of this process.
+// Returns whether the kernel sends SYNCFS to `fuseblk` mounts, but not to the plain FUSE mounts of
+// this process.
 
 std::string blockSourceName(const std::string& source);
 // Returns what the mount table can show for that source. The kernel resolves it as the path of the
@@ -26,11 +27,12 @@ class DeviceNode {
   // A node of a block device, in a file system that no other process can reach.
  public:
   static std::optional<DeviceNode> make(uint64_t device, const std::string& name);
-  // name: a result of blockSourceName().
+  // `name` must be a result of blockSourceName().
 
-  std::string path() const;  // valid in this process
+  std::string path() const;  // The path is valid only in this process.
   bool runBeside(kj::FunctionParam<bool()> work) const;
-  // Runs `work` on a thread in whose working directory the name leads to the node. It must not throw.
+  // Runs `work` on a thread whose working directory contains the node under its name. `work` must
+  // not throw.
 
  private:
   DeviceNode(kj::AutoCloseFd directory, std::string name)
@@ -41,7 +43,8 @@ class DeviceNode {
 };
 
 struct LoopDevice {
-  static std::optional<LoopDevice> attach(const std::string& name);  // as in DeviceNode::make
+  static std::optional<LoopDevice> attach(const std::string& name);
+  // For `name`, see DeviceNode::make().
 
   DeviceNode node;
   kj::AutoCloseFd opened;

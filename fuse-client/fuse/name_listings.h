@@ -1,9 +1,10 @@
 #pragma once
-// Large directories whose last listing was for the names alone. The kernel always asks for attributes with the first part of a listing,
-// and for the rest only if the program uses them. Those of the first part cost more than all the names, so they are left out the next time.
+// Remembers the large directories whose last listing used only the names. The kernel always asks
+// for attributes with the first part of a listing, and for the later parts only if the program uses
+// them. The attributes of the first part cost more than all the names, so the next listing of such
+// a directory omits them. A wrong guess costs one LOOKUP for each entry of that part, once.
 //
-// Thread: the loop's. Owner: FuseOps. Directories are named by their FUSE node ids.
-// A wrong guess costs a LOOKUP for each entry of that part, once.
+// Thread: the loop's. Owner: FuseOps. Directories are identified by their FUSE node ids.
 
 #include <cstdint>
 #include <unordered_set>

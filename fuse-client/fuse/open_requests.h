@@ -1,5 +1,5 @@
 #pragma once
-// The requests of the kernel that could not be answered at once: which calls wait, and since when.
+// Lists the kernel's requests that could not be answered at once, and since when each has waited.
 //
 // Thread: the loop's. Owner: Serving.
 
@@ -16,14 +16,17 @@ class OpenRequests {
  public:
   struct One {
     uint32_t opcode;
-    uint64_t node;  // the kernel's number of the inode; of a new name: of its directory
+    uint64_t node;
+    // The FUSE node id of the inode, or of the directory if the request is for a new name.
+
     int32_t tid;
     kj::TimePoint since;
-    std::string lockWait;  // as in RequestCounts::Last: a remount repeats it
+    std::string lockWait;
+    // A copy of RequestCounts::Last::lockWait, so that a remount can repeat it.
   };
 
   class Place {
-    // Of the request that came last. Goes when it is answered.
+    // Keeps the most recent request in the list. It is destroyed when that request is answered.
    public:
     Place(OpenRequests& all, int32_t tid, kj::TimePoint now) : all_(all) {
       auto last = all.counts_ == nullptr ? RequestCounts::Last() : KJ_ASSERT_NONNULL(all.counts_).last();
@@ -39,7 +42,7 @@ class OpenRequests {
   };
 
   void countedBy(const RequestCounts& counts) { counts_ = counts; }
-  const std::list<One>& all() const { return all_; }  // the oldest first
+  const std::list<One>& all() const { return all_; }  // The oldest comes first.
   kj::Maybe<const RequestCounts&> counts() const { return counts_; }
 
  private:

@@ -1,7 +1,8 @@
 #pragma once
-// How a mount reaches its own files for system calls.
+// Functions by which a mount reaches its own files for system calls.
 //
-// Thread: any but the loop's, for opening the mount point may send a request. Results are null after a failure.
+// Thread: any but the loop's, because opening the mount point may send a request. Results are null
+// after a failure.
 
 #include "common/host/mounts.h"
 
@@ -14,12 +15,17 @@
 
 namespace dfs {
 
-std::optional<struct statx> cachedStat(int fd);  // what the kernel has cached; on any thread
+std::optional<struct statx> cachedStat(int fd);
+// Returns the attributes that the kernel has cached. Any thread may call this.
+
 bool isOnMount(const std::optional<struct statx>& st, const MountLine& mount);
 
-kj::AutoCloseFd openMountPoint(const MountLine& mount);  // unless it was moved, covered or detached
+kj::AutoCloseFd openMountPoint(const MountLine& mount);
+// Fails if the mount was moved, covered or detached.
+
 kj::AutoCloseFd openPrivateMount(const MountLine& mount, int device);
-// Root's other mount of the same connection. Nothing is mounted below it, and it keeps no `umount` from succeeding.
+// Makes a second, private mount of the same connection, which needs root. Nothing is mounted below
+// it, and it never keeps `umount` from succeeding.
 
 template <typename T, typename... Args> std::shared_ptr<T> makeHolderOfMount(Args&&... args) {
   // Makes an object that has descriptors in this mount, and is never destroyed on the calling

@@ -1,6 +1,7 @@
 #pragma once
-// Brings a busy mount to rest for a remount (U2). New requests are held, except those that work in
-// progress may be waiting for. Its destruction serves the held ones and returns to normal service.
+// Brings a busy mount to rest for a remount (U2). It holds new requests back, except those for
+// which work in progress may be waiting. Its destructor serves the held requests and restores
+// normal service.
 //
 // Thread: the loop's. Owner: Mount; the arguments outlive it.
 
@@ -18,11 +19,11 @@ class Pause {
   ~Pause() noexcept(false);
   KJ_DISALLOW_COPY(Pause);
 
-  // In this order. Both promises fail with a sentence if they take too long.
-  kj::Promise<void> prepare();   // from then on, each path into the mount causes a request
-  void watchTrial(pid_t trial);  // if that process makes one, run() refuses
+  // Call these in this order. Both promises fail with an error message if they take too long.
+  kj::Promise<void> prepare();   // Afterwards, each path into the mount causes a request.
+  void watchTrial(pid_t trial);  // If that process causes a request, run() refuses.
   Task<void> run(kj::Function<void()> atRest);
-  // Calls it with nothing in progress but waits for locks.
+  // Calls `atRest` once nothing is in progress but waits for locks.
 
  private:
   Env& env_;

@@ -17,14 +17,15 @@ class ProgramNames {
   explicit ProgramNames(CallerStatus& callers) : callers_(callers) {}
 
   const std::string& of(int32_t tid, kj::TimePoint now);
-  // Empty: unknown. Valid until the next call.
+  // Returns the name of the thread's program, or "" if it is unknown. The reference is valid until
+  // the next call.
 
  private:
   struct Thread {
     std::string name;
     kj::TimePoint readAt = kj::origin<kj::TimePoint>();
     uint64_t uses = 0;
-    uint64_t nextRead = 0;  // in uses
+    uint64_t nextRead = 0;  // The value of `uses` at which the name is read again.
   };
 
   CallerStatus& callers_;

@@ -1,9 +1,11 @@
 #pragma once
-// Keeps the kernel from deciding a rename by two lookups between which another mount has moved the file (V14).
+// Keeps the kernel from deciding a rename by two lookups between which another mount has moved the
+// file (V14).
 //
-// If it finds one inode under both names, it returns 0 without a request. So the second lookup is answered with a *stand-in*: a node of
-// its own, without a timeout, which is not counted and serves only that rename. Any other use of one but READLINK fails with ESTALE, at
-// which the kernel repeats the lookup of most calls.
+// If the kernel finds one inode under both names, it returns 0 without a request. So the second
+// lookup is answered with a *stand-in*: a separate node, without a timeout or lookup count, which
+// serves only that rename. Any other use of a stand-in, except READLINK, fails with ESTALE, which
+// makes the kernel repeat the lookup for most calls.
 //
 // Thread: the loop's. Owner: FuseOps; the arguments outlive it.
 
@@ -24,26 +26,28 @@ constexpr bool isStandIn(uint64_t node) {
 class RenameGuard {
  public:
   struct Asker {
-    int32_t tid;  // 0: of another PID namespace
+    int32_t tid;  // Zero for a thread of another PID namespace.
     uint32_t uid;
-    kj::TimePoint at = kj::origin<kj::TimePoint>();  // when its LOOKUP came
+    kj::TimePoint at = kj::origin<kj::TimePoint>();  // When its LOOKUP arrived.
   };
-  enum class Reply { ENTRY, STAND_IN, RETRY };  // RETRY: with ESTALE
+  enum class Reply { ENTRY, STAND_IN, RETRY };  // RETRY means that the reply is ESTALE.
 
   RenameGuard(Vfs& vfs, kj::Timer& timer, CallerStatus& callers)
       : vfs_(vfs), timer_(timer), callers_(callers) {}
   KJ_DISALLOW_COPY(RenameGuard);
 
   Task<Reply> found(Asker by, EntryName name, Attr attr, bool isMovedDirectory);
-  // By a LOOKUP that is not answered yet.
-  void callEnded(Asker by);  // a name was absent, a RENAME has come, or a stand-in was refused
+  // Decides how to answer a LOOKUP that has found this entry.
+  void callEnded(Asker by);
+  // Call this when a name was absent, a RENAME has arrived, or a stand-in was refused.
+
   uint64_t newStandIn(InodeId ino);
 
  private:
   struct LastLookup {
     EntryName name;
     InodeId ino;
-    uint32_t standIns = 0;  // given since, for that inode
+    uint32_t standIns = 0;  // The stand-ins given for that inode since this lookup.
     bool isRetried = false;
     kj::TimePoint answered = kj::origin<kj::TimePoint>();
   };
@@ -54,7 +58,9 @@ class RenameGuard {
   Vfs& vfs_;
   kj::Timer& timer_;
   CallerStatus& callers_;
-  std::unordered_map<uint64_t, LastLookup> recent_, older_;  // by thread, or else by user
+  std::unordered_map<uint64_t, LastLookup> recent_, older_;
+  // By thread, or by user if the thread id is 0.
+
   uint8_t standIns_ = 0;
 };
 

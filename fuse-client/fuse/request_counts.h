@@ -1,5 +1,5 @@
 #pragma once
-// How many requests of each kind the kernel has sent.
+// Counts the kernel's requests by kind.
 //
 // Thread: the loop's. Owner: FuseChannel.
 
@@ -16,9 +16,11 @@ class RequestCounts {
  public:
   struct Last {
     uint32_t opcode = 0;
-    uint64_t node = 0;  // the kernel's number of the inode
-    std::string_view lockWait = {};  // the whole request, if it is a SETLKW, while it is dispatched
-    uint64_t unique = 0;             // the kernel's number of the request
+    uint64_t node = 0;  // The FUSE node id.
+    std::string_view lockWait = {};
+    // For a SETLKW, the whole request. It is valid only while the request is being dispatched.
+
+    uint64_t unique = 0;  // The kernel's number of the request.
   };
   void came(uint32_t opcode, uint64_t node, std::string_view lockWait = {}, uint64_t unique = 0) {
     ++counts_[opcode < counts_.size() ? opcode : 0];
@@ -27,13 +29,13 @@ class RequestCounts {
   }
   uint64_t all() const { return all_; }
   kj::Promise<void> after(uint64_t more) {
-    // When so many more have come. For one waiter at a time.
+    // Resolves when `more` further requests have arrived. It supports one waiter at a time.
     awaited_ = all_ + more;
     return reached_.next();
   }
   const Last& last() const { return last_; }
   static const char* nameOf(uint32_t opcode);
-  std::map<std::string, uint64_t> byKind() const;  // only those that have come
+  std::map<std::string, uint64_t> byKind() const;  // Omits the kinds that have not occurred.
 
  private:
   std::array<uint64_t, 64> counts_{};

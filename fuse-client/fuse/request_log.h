@@ -1,7 +1,8 @@
 #pragma once
-// The beginning of each unanswered request, in shared memory, so that a successor can answer it after
-// a crash (U6). The kernel writes it there itself: no request is ever known to this process alone.
-// A write-back of mapped pages is kept whole, in the JournalMemory, because no program would repeat it.
+// Keeps the beginning of each unanswered request in shared memory, so that a successor can answer
+// it after a crash (U6). The kernel writes it there itself, so no request is ever known to this
+// process alone. A write-back of mapped pages is kept whole, in the JournalMemory, because no
+// program would repeat it.
 //
 // Thread: the loop's. Owner: CrashRecovery; it outlives the channel.
 
@@ -22,30 +23,31 @@ class RequestLog {
   int fd() const { return memory_.fd(); }
   kj::Array<kj::byte> receiveBuffer() { return journal_.receiveBuffer(); }
   ssize_t read(int device, kj::ArrayPtr<kj::byte> buffer) noexcept;
-  // As read(2), of one request. REQUIRES: the buffer is one of receiveBuffer().
-  void add(kj::ArrayPtr<const kj::byte> request);  // that a predecessor has read
+  // Reads one request, and returns like read(2). REQUIRES: `buffer` comes from receiveBuffer().
+  void add(kj::ArrayPtr<const kj::byte> request);  // Adds a request that a predecessor has read.
   void answered(uint64_t unique);
 
  private:
   struct Kept {
-    size_t offset;              // of its slot
-    kj::Array<kj::byte> whole;  // of a write-back
+    size_t offset;              // The offset of the request's slot.
+    kj::Array<kj::byte> whole;  // The whole request, if it is a write-back.
   };
 
   kj::byte* nextSlot();
-  void keepNextSlot(kj::ArrayPtr<const kj::byte> request);  // unless it gets no reply
+  void keepNextSlot(kj::ArrayPtr<const kj::byte> request);
+  // Keeps nothing for a request that gets no reply.
 
   JournalMemory& journal_;
   SharedMemory memory_{"dfs-requests"};
-  std::unordered_map<uint64_t, Kept> kept_;  // by the kernel's number of the request
-  std::vector<size_t> free_;                 // offsets; the last is the next
+  std::unordered_map<uint64_t, Kept> kept_;  // By the kernel's number of the request.
+  std::vector<size_t> free_;                 // The offsets of free slots. The last is used next.
 };
 
 Unanswered recoverRequests(kj::AutoCloseFd log, int journal, int device,
                            schema::FuseState::Builder to);
-// Sorts those that the kernel still waits for into `held` and `interrupted`, and has it send their
-// interrupts again.
+// Sorts the logged requests for which the kernel still waits into the lists `held` and
+// `interrupted` of `to`, and has the kernel send their interrupts again.
 
-int replyWithError(int device, uint64_t unique, int error);  // 0 or an errno
+int replyWithError(int device, uint64_t unique, int error);  // Returns 0 or an errno.
 
 }  // namespace dfs

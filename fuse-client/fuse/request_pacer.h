@@ -25,7 +25,7 @@ class RequestPacer {
   struct Delayed {
     PacedRequest request;
     RequestDelay delay;
-    uint64_t unique;  // the kernel's number
+    uint64_t unique;  // The kernel's number of the request.
     bool isBackground;
     kj::TimePoint since, until;
     kj::Array<kj::byte> bytes, interrupt;
@@ -36,15 +36,17 @@ class RequestPacer {
   KJ_DISALLOW_COPY(RequestPacer);
 
   using Resume = kj::Function<void(kj::ArrayPtr<kj::byte> request)>;
-  void resumeBy(Resume resume) { resume_ = kj::mv(resume); }  // before take()
+  void resumeBy(Resume resume) { resume_ = kj::mv(resume); }  // Call this before take().
   void exempt(kj::Function<bool(int32_t tid)> isOwnThread) { isOwnThread_ = kj::mv(isOwnThread); }
 
-  bool take(kj::ArrayPtr<kj::byte> request);  // any that arrives; false: serve it now
+  bool take(kj::ArrayPtr<kj::byte> request);
+  // Call this for every request that arrives. Returns false if the caller must serve it at once.
+
   void resumeAll();
-  void stop();  // that, and it takes no more
+  void stop();  // Resumes all requests, and takes no more.
 
   DelayPolicy& policy() { return policy_; }
-  const std::list<Delayed>& delayed() const { return delayed_; }  // the oldest first
+  const std::list<Delayed>& delayed() const { return delayed_; }  // The oldest comes first.
 
  private:
   bool takeInterrupt(kj::ArrayPtr<const kj::byte> request);
@@ -59,7 +61,7 @@ class RequestPacer {
   Resume resume_;
   kj::Function<bool(int32_t)> isOwnThread_ = [](int32_t) { return false; };
   std::list<Delayed> delayed_;
-  size_t backgroundSlots_ = 0, bytes_ = 0;  // of those
+  size_t backgroundSlots_ = 0, bytes_ = 0;  // Totals over `delayed_`.
   bool isStopped_ = false, isPolling_ = false;
   kj::Promise<void> polling_ = nullptr;
 };

@@ -1,9 +1,9 @@
 #pragma once
-// The memory from which NOTIFY_STORE copies. A store can wait for its page indefinitely, and cannot
-// be cancelled, but it changes nothing if its source has become unreadable: by mprotect(2), or when
-// the successor of a crashed process truncates fd() (U9).
+// The memory from which NOTIFY_STORE copies. That notification can wait for its page indefinitely,
+// and cannot be cancelled. But it changes nothing if its source has become unreadable, either by
+// mprotect(2) or because the successor of a crashed process has truncated fd() (U9).
 //
-// Thread: the loop's; any may drop a page. Owner: Invalidator.
+// Thread: the loop's; any thread may drop a page. Owner: Invalidator.
 
 #include <kj/io.h>
 
@@ -17,11 +17,12 @@ class StoreSources {
   StoreSources();
 
   int fd() const { return file_; }
-  std::shared_ptr<void> copyToOwnPage(kj::ArrayPtr<const kj::byte> data);  // of at most a page
+  std::shared_ptr<void> copyToOwnPage(kj::ArrayPtr<const kj::byte> data);
+  // REQUIRES: `data` is no longer than a page.
 
  private:
   kj::AutoCloseFd file_;
-  std::vector<std::weak_ptr<void>> pages_;  // in the file's order
+  std::vector<std::weak_ptr<void>> pages_;  // In the order of their offsets in `file_`.
 };
 
 }  // namespace dfs

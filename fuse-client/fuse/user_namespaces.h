@@ -1,5 +1,6 @@
 #pragma once
-// Over which owners a thread's capabilities count, from /proc/TID/ns/user and its id maps. Nothing is cached about a thread.
+// Determines over which file owners a thread's capabilities are effective, from /proc/TID/ns/user
+// and the thread's id maps. Nothing is cached about a thread.
 //
 // Thread: the loop's. Owner: ProcCallerStatus.
 
@@ -13,7 +14,9 @@ class UserNamespaces {
  public:
   UserNamespaces();
 
-  bool isInOurs(int32_t tid) const;  // false also if this process may not look
+  bool isInOurs(int32_t tid) const;
+  // Also returns false if this process may not inspect the thread.
+
   CapabilityScope scopeOf(int32_t tid, uint64_t effective) const;
 
  private:

@@ -1,5 +1,5 @@
 #pragma once
-// Session.diff, as a call to the name server.
+// Calls Session.diff at the name server.
 //
 // Thread: the loop's. `metadata` outlives the promise.
 
@@ -9,6 +9,6 @@
 namespace dfs {
 
 Task<Outcome<DiffPage>> askDiff(MetadataClient& metadata, DiffScope scope, DiffPart part,
-                                InodeId ino, DiffCursor cursor);  // as Snapshots::diff()
+                                InodeId ino, DiffCursor cursor);  // See Snapshots::diff().
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// History as a client sees it: the contents of old files, and versions, trash and retention rules by path (P).
+// Gives a client access to history: the contents of old files, and versions, trash and retention
+// rules by path (rules P).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -15,7 +16,7 @@ class HistoryView final : public Past {
               PastTree& tree, StoredSnaps& snaps, InodeRouter& router, SoftTimeout soft);
   KJ_DISALLOW_COPY(HistoryView);
 
-  // As the Vfs's, for inodes of the PastTree. They do not time out.
+  // These work like the Vfs's calls, for inodes of the PastTree. They do not time out.
   Task<Outcome<kj::Array<kj::byte>>> read(InodeId ino, uint64_t offset, uint32_t bytes,
                                           ReadHow how = {});
   Task<Outcome<uint64_t>> copyRange(InodeId from, uint64_t fromOffset, FileHandle to,
@@ -39,8 +40,8 @@ class HistoryView final : public Past {
  private:
   struct ReadRows : public kj::Refcounted {
     PastTree::Rows rows;
-    uint64_t from = 0;        // bytes
-    uint64_t generation = 0;  // of PastTree, when they were requested
+    uint64_t from = 0;        // The offset in bytes from which `rows` has the entries.
+    uint64_t generation = 0;  // PastTree::generation() when they were requested.
   };
 
   Task<Outcome<kj::Own<ReadRows>>> rowsToRead(InodeId ino, uint64_t offset, uint64_t bytes);
@@ -55,7 +56,8 @@ class HistoryView final : public Past {
   StoredSnaps& snaps_;
   const SoftTimeout soft_;
   SnapView userView_;
-  std::map<InodeId, kj::Own<ReadRows>> snapshotRows_;  // of files that were read lately; bounded
+  std::map<InodeId, kj::Own<ReadRows>> snapshotRows_;
+  // A bounded cache of the block maps of recently read files in snapshots.
 };
 
 }  // namespace dfs

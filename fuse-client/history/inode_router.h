@@ -1,7 +1,8 @@
 #pragma once
 // Routes lookups and attribute queries to the live tree, to history or to a stored `.snap`.
 //
-// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name, soft timeout included.
+// Thread: the loop's. Owner: Client. Its calls work like the Vfs's calls of the same names,
+// including the soft timeout.
 
 #include "fuse-client/attr/attributes.h"
 #include "fuse-client/attr/xattrs.h"
@@ -14,7 +15,8 @@
 namespace dfs {
 
 kj::Promise<Outcome<Attr>> numbered(InodeId ino, kj::Promise<Outcome<Attr>> asked);
-// The attributes of a stored `.snap`, under the inode number of its placeholder.
+// Yields the attributes from `asked` under the inode number `ino`. This shows a stored `.snap`
+// under the number of its placeholder.
 
 class InodeRouter {
  public:

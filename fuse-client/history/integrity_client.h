@@ -1,5 +1,5 @@
 #pragma once
-// Integrity checks, as calls to the name server.
+// Implements IntegrityChecks by calls to the name server.
 //
 // Thread: the loop's. Owner: Client.
 

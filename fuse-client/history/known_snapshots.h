@@ -1,5 +1,6 @@
 #pragma once
-// The snapshots that are known to exist, because the name server tells this client before it removes any (F14).
+// Caches which snapshots exist. That is safe because the name server invalidates this cache before
+// it removes any snapshot (F14).
 //
 // Thread: the loop's. Owner: PastTree; the MetadataCache outlives it.
 // Invariant: a reply counts only if no invalidation was processed since its request was sent.
@@ -17,7 +18,7 @@ class KnownSnapshots {
 
   uint64_t generation() const { return cache_.snapshotGeneration(); }
   void add(uint64_t askedIn, uint64_t snapshot, InodeId directory) {
-    // askedIn: generation() before the request. directory: one that the snapshot contains.
+    // `askedIn` is generation() from before the request. The snapshot contains `directory`.
     if (askedIn != generation()) return;
     if (std::exchange(generation_, askedIn) != askedIn || directories_.size() >= kDirectoriesMax) {
       snapshots_.clear();
@@ -29,7 +30,8 @@ class KnownSnapshots {
 
   bool exists(uint64_t snapshot) const { return isCurrent() && snapshots_.contains(snapshot); }
   kj::Maybe<schema::Attr::Reader> snapAttributes(InodeId directory) const {
-    // Of its `.snap`, until the next wait. Null: they, or its existence, are not known.
+    // Returns the attributes of the directory's `.snap`, valid until the next wait. Returns null if
+    // they are not cached, or if `.snap` is not known to exist.
     if (!isCurrent() || !directories_.contains(directory)) return nullptr;
     return cache_.attributes(directory);
   }

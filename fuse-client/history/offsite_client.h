@@ -1,5 +1,5 @@
 #pragma once
-// Mirrors and backup jobs, as calls to the name server.
+// Manages mirrors and backup jobs by calls to the name server.
 //
 // Thread: the loop's. Owner: Client.
 

@@ -1,5 +1,5 @@
 #pragma once
-// The calls of past.h that go by path, each as its questions to the name server.
+// Implements the path-based history calls of past.h by requests to the name server.
 //
 // Thread: the loop's. `metadata` outlives the promise.
 
@@ -15,7 +15,8 @@ Task<Outcome<Past::Page>> askDeleted(MetadataClient& metadata, PastScope scope, 
                                      std::string cursor);
 Task<Outcome<std::string>> purgePiece(MetadataClient& metadata, PastScope scope, std::string cursor,
                                       Past::Purged* sum);
-// The next cursor; empty: that was the last. `sum` outlives the promise.
+// Purges one page of entries and adds its counts to `sum`, which must outlive the promise. Yields
+// the next cursor, or "" after the last page.
 Task<Outcome<KeepRule>> askKeeping(MetadataClient& metadata, InodeId directory,
                                    std::optional<KeepRule> set, Caller caller);
 

@@ -1,18 +1,24 @@
 #pragma once
-// The directories `.snap`, and the trees of the past in them, as inodes.
+// Presents the `.snap` directories, and the historical trees in them, as inodes.
 //
-// Such an inode is a name in a directory at a time, or in a snapshot. For a time, every call asks the name server what that stood for: it may
-// expire, be closed by today's rights, or be a file that is still written in place. Attributes in a snapshot are cached while it is known to
-// exist (F14). A snapshot's name and a user's rights are always asked for.
+// Such an inode stands for a name in a directory, either at a time or in a snapshot. For a time,
+// every call asks the name server what the name referred to, because the entry may expire, be
+// inaccessible under today's permissions, or be a file that is still written in place. Attributes
+// in a snapshot are cached while the snapshot is known to exist (F14). A snapshot's name and a
+// user's permissions are never cached.
 //
-// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name; STALE: it has expired, or was forgotten.
+// Thread: the loop's. Owner: Client. Its calls work like the Vfs's calls of the same names, and
+// fail with STALE if the inode has expired or was forgotten.
 // Invariants:
-//   1. Numbers are from a range that no cluster gives (kLeapsMax). A hash of the path chooses them, so they stay the same when the
-//      kernel forgets one and finds it again.
+//   1. Inode numbers come from a range that no cluster allocates (beyond kLeapsMax). A hash of the
+//      path chooses them, so an inode keeps its number when the kernel forgets it and finds it
+//      again.
 //   2. There is one node for each inode that is looked up, and no other.
-//   3. Programs see another number of a file, which is the same at all times that show the same contents. Not so of a directory:
-//      diff(1) would take two times of it for equal. In each snapshot a file has a number of its own.
-//   4. But a mount whose root lies in a snapshot shows the numbers that the inodes had, since it shows nothing else (E10).
+//   3. Programs see a different number for a file, which is the same at all times that show the
+//      same contents. That does not apply to directories, or diff(1) would take two versions of a
+//      directory for equal. In each snapshot a file has a number of its own.
+//   4. As an exception, a mount whose root lies in a snapshot shows the inodes' original numbers,
+//      since it shows nothing else (E10).
 
 #include "fuse-client/file/block_map.h"
 #include "fuse-client/file/seeker.h"
@@ -32,42 +38,54 @@ class PastTree {
 
   static constexpr bool has(InodeId ino) { return leapOf(ino.value, kInodeBits) > kLeapsMax; }
 
-  void setRoot(InodeId root);  // of the mount, before anything below it is looked up
+  void setRoot(InodeId root);  // Sets the mount's root. Call this before any lookup below it.
 
-  Task<Outcome<Attr>> snapOf(InodeId directory);  // counts. NO_ENT: nothing is kept there
+  Task<Outcome<Attr>> snapOf(InodeId directory);
+  // Looks up the directory's `.snap`, and counts that lookup. Fails with NO_ENT if no history is
+  // kept there.
+
   Task<Outcome<Attr>> substituteSnapOf(InodeId directory);
-  // Likewise, but read-only: it is shown in place of a stored `.snap`.
+  // Like snapOf(), but yields the read-only `.snap` that is shown in place of a stored `.snap`.
   bool isSubstitute(InodeId ino) const;
   Task<Outcome<Attr>> lookup(InodeId parent, std::string name);
   Task<Outcome<Attr>> reach(const PastEntry& entry);
   Task<Outcome<Attr>> directoryAt(InodeId directory, std::string time, InodeId shownIn);
-  // time: or the name of a snapshot.
+  // `time` may also be the name of a snapshot.
   Task<Outcome<Attr>> topOf(const SnapshotInfo& snapshot);
   Task<Outcome<Attr>> lookupIn(uint64_t snapshot, InodeId directory, std::string name);
-  Task<Errno> mayOpen(InodeId ino, Caller caller);  // beyond what its mode says (P5)
-  bool isGuarded(InodeId ino) const;  // a directory whose mode does not say who could access it
+  Task<Errno> mayOpen(InodeId ino, Caller caller);
+  // Checks the access rules of history that go beyond the inode's mode (P5).
+
+  bool isGuarded(InodeId ino) const;
+  // Returns whether `ino` is a directory whose mode alone does not say who could access it.
+
   enum class Access { ENTER, LIST };
-  Task<Errno> mayAccess(InodeId directory, Access access,
-                        Caller caller);  // OK if it is not guarded
+  Task<Errno> mayAccess(InodeId directory, Access access, Caller caller);
+  // Yields OK for any directory that is not guarded.
+
   void countAgain(InodeId ino) {
     nodes_.at(ino).lookups += 1;
     record(nodes_.at(ino));
   }
   void forget(InodeId ino, uint64_t lookups);
-  bool isPlaceholder(InodeId ino) const;  // it came from snapOf(), and is not forgotten
+  bool isPlaceholder(InodeId ino) const;
+  // Returns whether the inode came from snapOf(), and has not been forgotten.
+
   InodeId origin(InodeId ino) const;
   uint64_t timeoutMs(InodeId ino) const;
-  // For its attributes. A guarded directory has none, so the kernel asks for each user who enters it.
+  // Returns the kernel's timeout for the inode's attributes. It is zero for a guarded directory, so
+  // that the kernel asks for each user who enters it.
   uint64_t nameTimeoutMs(InodeId directory) const;
-  // For the names in it. `.snap` has none, so no path enters a removed snapshot.
+  // Returns the kernel's timeout for the names in the directory. It is zero for `.snap`, so that no
+  // path enters a removed snapshot.
 
   std::pair<uint64_t, InodeId> snapshotOf(InodeId ino) const;
-  // The id of the snapshot that it is in, or 0, and its directory as the name server knows that.
+  // Returns the id of the snapshot that contains the inode, or 0, and the inode's directory as the
+  // name server knows it.
   bool isInSnapshot(InodeId ino) const { return snapshotOf(ino).first != 0; }
   bool isCached(InodeId ino) const { return known_.exists(snapshotOf(ino).first); }
-  uint64_t generation() const {
-    return known_.generation();
-  }  // as MetadataCache::snapshotGeneration()
+  uint64_t generation() const { return known_.generation(); }
+  // See MetadataCache::snapshotGeneration().
 
   Task<Outcome<Attr>> getattr(InodeId ino);
   Task<Outcome<std::string>> readlink(InodeId ino);
@@ -76,15 +94,18 @@ class PastTree {
   Task<Outcome<std::vector<Listing>>> readdir(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                               bool attrs);
   Listing listingOf(const SnapshotInfo& snapshot, InodeId snap, InodeId directory) const;
-  // Its entry in `snap`, the `.snap` of that directory.
+  // Returns the snapshot's entry in `snap`, which is the `.snap` of `directory`.
   Task<Outcome<kj::Maybe<uint64_t>>> seek(Seeker& seeker, InodeId ino, uint64_t offset,
-                                          bool data);  // `seeker` outlives it
+                                          bool data);  // `seeker` must outlive the task.
 
   struct Rows {
     BlockMap map;
-    uint64_t end = 0;  // bytes: up to here it has all rows
+    uint64_t end = 0;  // `map` has all entries up to this byte offset.
     uint64_t view = 0;
-    InodeId kept;  // whose they are, if they cannot change: only the past has it, or a snapshot
+    InodeId kept;
+    // The file's inode at the name server. It is set only if the entries cannot change, because the
+    // file exists only in history or is in a snapshot.
+
     uint64_t snapshot = 0;
   };
   Task<Outcome<Rows>> rows(InodeId ino, uint64_t offset, uint64_t bytes);
@@ -95,19 +116,21 @@ class PastTree {
 
  private:
   struct Place {
-    InodeId parent;     // as the caller knows it
-    std::string label;  // its name there
-    InodeId directory;  // as the name server knows it
-    std::string name;   // empty: that directory itself
-    uint64_t at = 0;    // nanoseconds; kNoTime: `.snap`
-    InodeId root;       // of the tree that the reader entered (P6)
-    uint64_t snapshot = 0;  // in place of `at`; kByLabel until the name server has told its id
+    InodeId parent;     // The parent as the caller knows it.
+    std::string label;  // The name in `parent`.
+    InodeId directory;  // The directory as the name server knows it.
+    std::string name;   // Empty for `directory` itself.
+    uint64_t at = 0;    // In nanoseconds, or kNoTime for `.snap` itself.
+    InodeId root;       // The root of the tree that the reader entered (P6).
+    uint64_t snapshot = 0;
+    // Used in place of `at`. It is kByLabel until the name server has returned the snapshot's id.
+
     bool operator==(const Place&) const = default;
   };
   struct Node {
     Place place;
     InodeId origin;
-    Attr attr;  // as last shown
+    Attr attr;  // The attributes that were last shown.
     uint64_t lookups = 0;
   };
   struct Wanted {
@@ -122,7 +145,7 @@ class PastTree {
 
   Task<Answer> send(Place place, Wanted wanted);
   Task<Answer> ask(Place place, Wanted wanted);
-  bool lacksXattrs(InodeId ino) const;  // false also if that is not known
+  bool lacksXattrs(InodeId ino) const;  // Also returns false if that is not known.
   std::optional<Attr> cachedAttr(InodeId ino) const;
   Task<Answer> askOf(InodeId ino, Wanted wanted);
   Task<Outcome<Attr>> enter(Place place);

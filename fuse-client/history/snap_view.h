@@ -1,8 +1,9 @@
 #pragma once
 // Keeps snapshots visible where a real `.snap` is stored, and checks who may enter old directories.
 //
-// - A stored `.snap` directory also lists the snapshots, and they win over entries of the same name.
-// - A user who cannot list another's stored `.snap` gets a read-only one with only the snapshots.
+// - A stored `.snap` directory also lists the snapshots, which hide entries of the same name.
+// - A user who cannot list another user's stored `.snap` gets a read-only substitute that has only
+//   the snapshots.
 // - A process that has found `.snap` by listing the parent is walking the tree, as rm -r, du and
 //   backups do, and must not descend into snapshots. It sees only what is stored, until it has
 //   listed all of `.snap` and starts again. No permission depends on this.
@@ -38,7 +39,7 @@ class SnapView final : public UserView {
 
  private:
   using Page = Outcome<std::vector<Listing>>;
-  using Walker = std::tuple<InodeId, uint32_t, uint32_t>;  // parent, uid, process
+  using Walker = std::tuple<InodeId, uint32_t, uint32_t>;  // Parent, uid and process.
   using Walk = schema::ClientState::SnapWalk::Stage;
 
   Task<Outcome<Attr>> lookupSnap(InodeId parent, std::string name, bool saved, Caller caller);
@@ -58,7 +59,7 @@ class SnapView final : public UserView {
   InodeRouter& router_;
   const SoftTimeout soft_;
   std::map<Walker, Walk> walks_;
-  std::deque<Walker> walkOrder_;  // the keys of walks_, oldest first; bounded
+  std::deque<Walker> walkOrder_;  // The keys of `walks_`, oldest first. Their number is bounded.
 };
 
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// Snapshots, as calls to the name server.
+// Implements Snapshots by calls to the name server.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -11,7 +11,7 @@ namespace dfs {
 
 Task<Outcome<std::vector<SnapshotInfo>>> askSnapshots(MetadataClient& metadata, InodeId directory,
                                                       std::optional<Caller> below);
-// As Snapshots::below(), or without a caller as Snapshots::visibleIn().
+// Works like Snapshots::below() if a caller is given, and otherwise like Snapshots::visibleIn().
 
 KeepRule fromWire(schema::SetKeeping::Reader from);
 DirectorySettings fromWire(schema::DirectorySettings::Reader from);
@@ -51,8 +51,9 @@ class SnapshotClient final : public Snapshots {
   using Changed = Outcome<capnp::Response<schema::Session::ChangeSnapshotsResults>>;
   using Fill = kj::Function<void(schema::SnapshotChange::Builder)>;
   Task<Outcome<SnapshotInfo>> change(InodeId directory, Caller caller, Fill fill);
-  Task<Changed> send(InodeId directory, Caller caller, Fill fill,
-                     InodeId rollsBack = {});  // also if read-only
+  Task<Changed> send(InodeId directory, Caller caller, Fill fill, InodeId rollsBack = {});
+  // Unlike change(), this also works on a read-only mount.
+
   Task<Outcome<bool>> compareRows(InodeId inSnapshot, InodeId file);
 
   Env& env_;

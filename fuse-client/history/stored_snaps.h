@@ -1,12 +1,12 @@
 #pragma once
-// Real directories that have the name of `.snap`.
+// Handles real, stored directories that have the name of `.snap`.
 //
-// Where none is stored, that name is a placeholder of the PastTree, and the first change to it makes a
-// real directory. Programs may have the placeholder open or work in it, so it stands for that directory
-// until it is forgotten.
+// Where no such directory is stored, that name is a placeholder of the PastTree, and the first
+// change to the placeholder creates a real directory. Programs may have the placeholder open or use
+// it as their working directory, so it stands for the real directory until the kernel forgets it.
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: each placeholder that stands for a directory holds one lookup of it.
+// Invariant: each placeholder that stands for a directory holds one lookup count of that directory.
 
 #include "fuse-client/attr/attribute_setter.h"
 #include "fuse-client/history/past_tree.h"
@@ -32,19 +32,27 @@ class StoredSnaps {
 
   bool isName(const std::string& name) const { return !name_.empty() && name == name_; }
   bool isStored(InodeId directory) const { return parents_.contains(directory); }
-  InodeId resolve(InodeId ino) const;  // what a placeholder stands for; else `ino`
+  InodeId resolve(InodeId ino) const;
+  // Returns the directory for which a placeholder stands, and otherwise `ino`.
 
   Task<Outcome<Attr>> lookup(InodeId parent, bool saved);
-  // Of that name: what is stored, or the placeholder. Counts.
+  // Looks up `.snap` in `parent`, and counts the lookup. Yields what is stored there, or else the
+  // placeholder.
   Task<Outcome<Attr>> lookupIn(InodeId stored, std::string name, bool saved);
-  // What is stored there, or else the parent's history if `name` is a time. Counts.
-  // What others than root and the parent's owner have stored does not hide history.
-  Task<Outcome<InodeId>> parentOf(InodeId stored);  // NO_ENT: it is no `.snap`, or no longer
+  // Looks up a name in a stored `.snap`, and counts the lookup. Yields the stored entry, or else
+  // the parent's history if `name` is a time. An entry hides history only if it belongs to root or
+  // to the parent's owner.
+  Task<Outcome<InodeId>> parentOf(InodeId stored);
+  // Fails with NO_ENT if `stored` is not a `.snap`, or has been renamed or removed.
+
   enum class Cause { NEW_ENTRY, NEW_ATTRIBUTES };
-  Task<Errno> store(InodeId placeholder, Caller caller, Cause cause);  // errors of mkdir
+  Task<Errno> store(InodeId placeholder, Caller caller, Cause cause);
+  // Creates the real directory for a placeholder. Fails with the errors of mkdir.
+
   void release(InodeId placeholder);
   Task<void> renamedTo(InodeId parent);
-  // This mount has moved something to that name. The kernel may use it without a lookup.
+  // Call this when this mount has renamed something to `.snap` in `parent`, because the kernel may
+  // use the new name without a lookup.
 
   bool affectsListing(InodeId directory) const;
   Task<Outcome<std::vector<Listing>>> readdir(InodeId directory, uint64_t cookie,
@@ -62,7 +70,7 @@ class StoredSnaps {
     InodeId placeholder, stored;
     void save(InodeId parent, schema::ClientState::StoredSnap::Builder to) const;
   };
-  bool addAlias(InodeId parent, Alias alias);  // false: it has one
+  bool addAlias(InodeId parent, Alias alias);  // Returns false if the parent has one already.
 
   Attributes& attributes_;
   AttributeSetter& setter_;
@@ -73,8 +81,9 @@ class StoredSnaps {
   PastTree& tree_;
   const std::string name_;
   Recorder recorder_;
-  std::map<InodeId, Alias> aliases_;    // by parent
-  std::map<InodeId, InodeId> parents_;  // a bounded cache; each walk of a path renews it
+  std::map<InodeId, Alias> aliases_;  // By parent.
+  std::map<InodeId, InodeId> parents_;
+  // A bounded cache of the parent of each stored `.snap`. Each path walk renews its entry.
 };
 
 }  // namespace dfs

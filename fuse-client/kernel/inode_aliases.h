@@ -1,8 +1,10 @@
 #pragma once
-// Earlier names under which the kernel may still cache a file: hard links, and names that other mounts have changed. Each keeps a
-// deleted file pinned until it is invalidated (G4).
+// Tracks the earlier names under which the kernel may still cache a file: hard links, and names
+// that other mounts have changed. Each such name keeps a deleted file pinned until the name is
+// invalidated (G4).
 //
-// Thread: the loop's. Owner: InodeMap. Invariant: a name belongs to one inode, and an inode has at most kPerInodeMax.
+// Thread: the loop's. Owner: InodeMap.
+// Invariant: a name belongs to one inode, and an inode has at most kPerInodeMax names.
 
 #include "common/base/checksum.h"
 #include "fuse-client/vfs/wire_forms.h"
@@ -16,7 +18,8 @@ namespace dfs {
 class InodeAliases {
  public:
   using Name = EntryName;
-  static constexpr size_t kPerInodeMax = 1024;   // further ones last until the kernel evicts them
+  static constexpr size_t kPerInodeMax = 1024;
+  // Further names are not tracked, and last until the kernel evicts them.
 
   void add(InodeId ino, const Name& name) {
     remove(name);
@@ -43,7 +46,8 @@ class InodeAliases {
     return {first, std::next(first, std::min(names->second.size(), countMax))};
   }
 
-  InodeId at(const Name& name) const {  // 0: none
+  InodeId at(const Name& name) const {
+    // Returns 0 if no inode has this alias.
     auto owner = inodes_.find(name);
     return owner == inodes_.end() ? InodeId() : owner->second;
   }

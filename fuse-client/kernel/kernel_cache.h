@@ -1,8 +1,10 @@
 #pragma once
-// The metadata that the kernel caches for this mount: its references to inodes, and the names and attributes that it may use without
-// asking (V4, V5). Its pages are tracked per file (file/kernel_file.h).
+// Tracks the metadata that the kernel caches for this mount: its references to inodes, and the
+// names and attributes that it may use without asking (V4, V5). The kernel's pages are tracked per
+// file (file/kernel_file.h).
 //
-// Thread: the loop's. Owner: Client. Until connect() there is no kernel, and nothing gets a timeout.
+// Thread: the loop's. Owner: Client. Until connect() there is no kernel, and nothing gets a
+// timeout.
 
 #include "fuse-client/kernel/inode_map.h"
 #include "fuse-client/kernel/kernel_names.h"
@@ -24,21 +26,26 @@ class KernelCache {
   InodeMap& inodes() { return inodes_; }
   KernelNames& names() { return names_; }
   KernelTimeouts& directoryTimeouts() { return directoryTimeouts_; }
-  KernelTimeouts& fileTimeouts() { return fileTimeouts_; }  // of all but directories
+  KernelTimeouts& fileTimeouts() { return fileTimeouts_; }  // For all but directories.
   KernelTimeouts& timeouts(schema::Kind kind) {
     return kind == schema::Kind::DIRECTORY ? directoryTimeouts_ : fileTimeouts_;
   }
 
-  kj::Promise<void> invalidateFile(InodeId ino);  // its attributes
-  void invalidateForOthers(
-      InodeId ino);  // its attributes and ACLs, before another mount may change them
+  kj::Promise<void> invalidateFile(InodeId ino);  // Invalidates the file's attributes.
+  void invalidateForOthers(InodeId ino);
+  // Invalidates the inode's attributes and ACLs, before another mount may change them.
+
   void invalidateAll();
-  void renewed(uint64_t rightEndsMs);            // to answer from memory (M2)
-  void mayHaveAcl(InodeId ino, bool isWatched);  // as in KernelTimeouts
-  bool forget(InodeId ino, uint64_t lookups);    // as in InodeMap
-  void assumeUnknownTimeouts();  // given by a crashed process; invalidated() waits them out
+  void renewed(uint64_t rightEndsMs);
+  // Sets when the right to answer from the metadata cache ends (M2).
+
+  void mayHaveAcl(InodeId ino, bool isWatched);  // See KernelTimeouts::mayHaveAcl().
+  bool forget(InodeId ino, uint64_t lookups);    // See InodeMap::forget().
+  void assumeUnknownTimeouts();
+  // Makes invalidated() wait out any timeouts that a crashed process may have given.
+
   kj::Promise<void> invalidated();
-  // All invalidations that have begun by now have taken effect.
+  // Resolves when all invalidations that began before this call have taken effect.
 
  private:
   Clock& clock_;

@@ -1,17 +1,23 @@
 #pragma once
-// For how long the kernel goes by a name without asking (V4): by what it stands for, or by there being none. Without a LOOKUP it also judges
-// by the owner and the lists that it had: who may change the mode, or remove what is in a sticky directory.
+// Decides for how long the kernel may use a name, present or absent, without asking (V4). Without a
+// LOOKUP the kernel also uses its cached owner and ACLs, to decide who may change a mode or remove
+// an entry from a sticky directory.
 //
-// Where such a timeout can be ended (endBy) it is long, and the names are kept here until it is over. Elsewhere it is so short that another
-// mount's change waits until it is over, and still spares most questions: a program names a file several times in a row, and its
-// directories with each file. Where others change names a timeout only delays them, so there is none for a while; and where they change
-// many that cannot be ended, none at all.
+// If names can be expired by a notification (endBy()), the timeout is long, and they are remembered
+// here until it is over. Otherwise it is so short that another mount's change can wait it out. That
+// still saves most lookups, because a program names a file several times in a row, and its
+// directories with each file.
+//
+// Where other mounts change names, a timeout only delays them, so those names get none for a while.
+// If they change many names that cannot be expired, no name gets one for a while.
 //
 // Thread: the loop's. Owner: KernelCache.
 // Invariants:
-//   1. No timeout outlives the right to answer from memory (M2), nor over() after drop().
-//   2. It counts from when a program's thread takes the answer, and the kernel rounds it up by up to two of its ticks. So over() waits for
-//      threads that have had no processor since (LateThreads), and ends names only then.
+//   1. No timeout outlives the right to answer from the metadata cache (M2), or an over() that
+//      follows drop().
+//   2. A timeout starts when a program's thread takes the reply, and the kernel rounds it up by up
+//      to two ticks. So over() waits for threads that have not been scheduled since their reply
+//      (LateThreads), and only then expires names.
 
 #include "common/async/background_tasks.h"
 #include "common/async/task.h"
@@ -35,7 +41,7 @@ class KernelNames {
     auto operator<=>(const Name&) const = default;  // NOLINT(modernize-use-nullptr)
   };
   using End = kj::Function<kj::Promise<void>(InodeId directory, std::vector<std::string> names)>;
-  // From when it resolves the kernel asks for them. It may hang.
+  // Expires the names. Once the promise resolves, the kernel asks for them again. It may hang.
 
   explicit KernelNames(Clock& clock) : clock_(clock), threads_(clock) {}
   ~KernelNames() noexcept(false) { gone_ = true; }
@@ -43,47 +49,72 @@ class KernelNames {
 
   void endBy(End end) { end_ = kj::mv(end); }
   uint64_t give(const Name& name, InodeId ino, bool mayEnd, uint64_t rightEndsMs);
-  // How many ms the kernel may go by the answer that is about to be written: the name stands for that; ino 0: for nothing. 0: it has to
-  // ask. mayEnd: it knows the directory by a number by which names can be ended.
+  // Returns for how many ms the kernel may use the reply that is about to be written, or 0 if it
+  // must ask each time. The reply says that the name refers to `ino`, or is absent if `ino` is 0.
+  // `mayEnd` says that the kernel knows the directory by a node id under which names can be
+  // expired.
   void written(int32_t tid);
-  // That answer, to this thread. REQUIRES: nothing was dropped since give().
+  // Records that the reply was written for this thread.
+  // REQUIRES: nothing was dropped since give().
   void seeThreadsBy(LateThreads::Ran ran) { threads_.seeBy(kj::mv(ran)); }
   void moved(InodeId from, const Name& to, kj::Maybe<InodeId> ino);
-  // By a call of this mount that is about to return: there it has the timeout of its old name. ino: what it stands for; null: not known,
-  // and no drop() will tell of a change.
+  // Records a rename by this mount that is about to return. The new name keeps the timeout of the
+  // old name. `ino` is the renamed inode; if it is null, the inode is unknown and no drop() will
+  // announce a change.
   void drop(InodeId ino);
-  // Others change the names in it, or what it is itself.
+  // Call this when another mount changes the inode, or the names in it.
   void dropAll();
-  void suspend();  // dropAll(), and no timeouts for kPauseMs
+  void suspend();  // Calls dropAll(), and gives no timeouts for kPauseMs.
   kj::Promise<void> over() { return overUpTo(drops_); }
-  // The kernel asks for all that was dropped before this call.
+  // Resolves when the kernel must ask again for all names that were dropped before this call.
 
   static constexpr uint64_t kShortMs = 4;
-  static constexpr uint64_t kOverMs = 25;  // from an answer to the end of a short timeout, as a rule
+  static constexpr uint64_t kOverMs = 25;
+  // The usual time from a reply until its short timeout has ended.
+
   static constexpr uint64_t kLongMs = 500;
-  static constexpr uint64_t kLateMs = 1'000;   // after which a thread has taken its answer: else it may go by it past the right
-  static constexpr uint64_t kTakenMs = 16;     // from when a thread has surely run on
-  static constexpr uint64_t kPauseMs = 2'000;  // after a drop; each time twice as long where the next one follows soon
+  static constexpr uint64_t kLateMs = 1'000;
+  // The time within which a thread is assumed to take its reply. A later thread may use the name
+  // after the right to the cache has ended.
+
+  static constexpr uint64_t kTakenMs = 16;
+  // The wait for a short timeout after a late thread is known to have run.
+
+  static constexpr uint64_t kPauseMs = 2'000;
+  // After a drop, the inode's names get no timeout for this long. The pause doubles each time that
+  // the next drop follows soon.
+
   static constexpr uint64_t kPauseMsMax = 64'000;
-  static constexpr uint64_t kOftenMs = 1'000;  // after the last drop that had to wait: then nothing gets a timeout for a while
-  static constexpr uint64_t kBlockedMs = 50;   // after which an invalidation counts as blocked
-  static constexpr uint64_t kOnlyShortMs = 30'000;  // then no name gets a long timeout
-  static constexpr size_t kNamesMax = 40'000;  // that may have long ones; each counts for its directory and for what it stands for
+  static constexpr uint64_t kOftenMs = 1'000;
+  // If two drops within this time must wait out a short timeout, no name gets a timeout for
+  // kPauseMs.
+
+  static constexpr uint64_t kBlockedMs = 50;
+  // An invalidation that takes longer counts as blocked.
+
+  static constexpr uint64_t kOnlyShortMs = 30'000;
+  // After a blocked invalidation, no name gets a long timeout for this long.
+
+  static constexpr size_t kNamesMax = 40'000;
+  // The limit on names with long timeouts. Each counts twice: for its directory and its inode.
 
  private:
   struct Given {
-    uint64_t shortUntilMs = 0;  // of names that are not kept here
+    uint64_t shortUntilMs = 0;  // When the short timeouts end. Their names are not remembered.
     uint64_t longUntilMs = 0;
     uint64_t pausesUntilMs = 0;
-    uint64_t pauseMs = 0;  // the last one
-    // Those given since then, and those given before it that may last: what lies in it, and by what names it is known itself.
+    uint64_t pauseMs = 0;  // The length of the last pause.
+    // `names` were given long timeouts since `sinceMs`; `before` has earlier names that may still
+    // be valid. Both hold the entries in this inode as well as the inode's own names.
     uint64_t sinceMs = 0;
     std::set<Name> names, before;
   };
 
   void keep(InodeId ino, const Name& name, uint64_t nowMs);
   void forget(Given& given);
-  void begin(Given given, bool contended = false);  // contended: for a change of one inode
+  void begin(Given given, bool contended = false);
+  // `contended` means that the cause is a change of one inode by another mount.
+
   Task<void> end(Given given, uint64_t number, bool contended);
   kj::Promise<void> endNow(const Given& given);
   kj::Promise<void> overUpTo(uint64_t number);
@@ -91,13 +122,13 @@ class KernelNames {
   Clock& clock_;
   kj::Maybe<End> end_;
   LateThreads threads_;
-  std::unordered_map<uint64_t, Given> given_;  // by inode
-  size_t sweepAt_ = 1024;                      // of given_: then what is over goes
-  size_t names_ = 0;                           // in all of given_
+  std::unordered_map<uint64_t, Given> given_;  // By inode.
+  size_t sweepAt_ = 1024;  // At this size of `given_`, expired entries are removed.
+  size_t names_ = 0;       // The total number of names in `given_`.
   uint64_t lastWaitMs_ = 0;
-  uint64_t pausesUntilMs_ = 0;  // for everything
+  uint64_t pausesUntilMs_ = 0;  // Until then, no name gets a timeout.
   uint64_t onlyShortUntilMs_ = 0;
-  std::set<uint64_t> ending_;   // drops, by number
+  std::set<uint64_t> ending_;  // The numbers of the drops in progress.
   uint64_t drops_ = 0;
   bool gone_ = false;
   Signal over_;

@@ -1,5 +1,6 @@
 #pragma once
-// What the kernel may believe about one file's size and permissions (V7): a pure state machine.
+// A pure state machine that tracks what the kernel may believe about one file's size and
+// permissions (V7).
 //
 // The kernel applies a reply when the calling thread runs again, which can be arbitrarily late, and
 // may discard it. So its size is known only as an interval. Replies widen that interval, and only
@@ -15,7 +16,8 @@
 namespace dfs {
 
 struct SizeBounds {
-  uint64_t min = UINT64_MAX, max = 0;  // inclusive; empty if the kernel does not know the file
+  uint64_t min = UINT64_MAX, max = 0;
+  // Both are inclusive. The interval is empty if the kernel does not know the file.
 
   static SizeBounds exactly(uint64_t size) { return {size, size}; }
   bool is(uint64_t size) const { return min == size && max == size; }
@@ -41,11 +43,15 @@ class KernelView {
   KernelView() = default;
   explicit KernelView(const Summary& summary);
   Summary summary() const { return {size_, uid_, gid_, mode_, hasPendingCall()}; }
-  void save(schema::ClientState::KernelView::Builder to) const;  // REQUIRES: there is no offer
+  void save(schema::ClientState::KernelView::Builder to) const;
+  // REQUIRES: no offer is in progress.
+
   static KernelView restored(schema::ClientState::KernelView::Reader from);
 
   const SizeBounds& size() const { return size_; }
-  const SizeBounds& finalSize() const { return final_; }  // once the pending call has returned
+  const SizeBounds& finalSize() const { return final_; }
+  // Returns the bounds that hold once the pending call has returned.
+
   bool hasPermissionsOf(const Attr& attr) const;
   void permissionsSent(const Attr& attr);
 
@@ -53,28 +59,38 @@ class KernelView {
   // invalidated between the request and the moment at which it is applied.
   void attributesSent(const Attr& attr);
   void attributesInvalidated() { mayAcceptSize_ = false; }
-  bool mayAcceptSize() const { return mayAcceptSize_; }  // from such a reply, and a different one
+  bool mayAcceptSize() const { return mayAcceptSize_; }
+  // Returns whether the kernel may still accept a different size from such a reply.
 
   // --- Calls that hold the inode lock. The kernel always applies their effect, before it unlocks.
   using Effect = schema::ClientState::KernelView::Effect;
-  // RAISE: WRITE, FALLOCATE, COPY_FILE_RANGE; the size becomes at least that. SET: SETATTR, LINK.
+  // WRITE, FALLOCATE and COPY_FILE_RANGE have the effect RAISE: the size becomes at least the given
+  // size. SETATTR and LINK have the effect SET.
   void callAnswered(Effect effect, const SizeBounds& size, int32_t tid);
   bool hasPendingCall() const { return effect_ != Effect::NONE; }
   bool isPending(Effect effect) const { return effect_ == effect; }
-  bool raiseWouldHideCall(uint64_t size) const {  // an observation could no longer confirm it
+  bool raiseWouldHideCall(uint64_t size) const {
+    // Returns whether, after a raise to `size`, no observation could confirm that the pending call
+    // has returned.
     return effectIsVisible_ && size >= effectSize_.max;
   }
-  void callReturned();               // evidence: somebody else has the inode lock
-  void threadReturned(int32_t tid);  // it makes another system call. 0: an unknown thread
+  void callReturned();  // Call this on evidence such as another thread holding the inode lock.
+  void threadReturned(int32_t tid);
+  // Records that the thread has made another system call. Zero stands for an unknown thread.
+
   bool writeArrived(uint64_t offset);
-  // True: it may continue the pending write(2), whose effect then follows this WRITE's reply.
+  // Returns true if this WRITE may continue the pending write(2), whose effect then follows this
+  // WRITE's reply.
 
   // --- the mount's own actions
   void mayRaiseTo(uint64_t size);
-  void raisedTo(uint64_t size);     // REQUIRES: mayRaiseTo() came first
-  void offerBegins(uint64_t size);  // REQUIRES: the kernel can accept no earlier one
-  void offerEnds();                 // it can no longer accept this one
-  bool needsOffer(uint64_t size) const;  // the size is above that, and no pending call lowers it
+  void raisedTo(uint64_t size);     // REQUIRES: mayRaiseTo() was called first.
+  void offerBegins(uint64_t size);  // REQUIRES: the kernel cannot accept any earlier offer.
+  void offerEnds();                 // Call this once the kernel cannot accept the offer any more.
+  bool needsOffer(uint64_t size) const;
+  // Returns whether the kernel's size is certainly above `size`, and no pending call could undo an
+  // offer.
+
   uint64_t revision() const { return revision_; }
   void observed(uint64_t size, uint64_t revision);
   // The kernel had that size at some moment since revision() returned `revision`. Ignored if
@@ -87,7 +103,7 @@ class KernelView {
   Effect effect_ = Effect::NONE;
   SizeBounds effectSize_;
   int32_t caller_ = 0;
-  bool effectIsVisible_ = false;  // nothing else can have made the file that long
+  bool effectIsVisible_ = false;  // Only the pending call can have made the file that long.
   bool mayAcceptSize_ = false;
   std::optional<uint64_t> offered_;
   uint64_t revision_ = 0;

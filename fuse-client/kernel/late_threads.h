@@ -1,7 +1,8 @@
 #pragma once
-// Which programs' threads may not have taken the last answer to them yet: they have been woken, and have had no processor since.
+// Tracks the programs' threads that may not have taken their last reply yet, because they have been
+// woken but not scheduled since.
 //
-// Thread: the loop's. Owner: KernelNames. Without seeBy() nothing is known of any.
+// Thread: the loop's. Owner: KernelNames. Without seeBy(), no thread's state is known.
 
 #include "common/async/task.h"
 #include "common/base/env.h"
@@ -15,7 +16,8 @@ namespace dfs {
 class LateThreads {
  public:
   using Ran = kj::Function<kj::Maybe<uint64_t>(int32_t tid)>;
-  // For how many ns a thread has run that runs, or would if it had a processor; null: it waits for something, or is gone.
+  // Returns the CPU time in ns of a thread that is running or runnable, and null if the thread is
+  // sleeping or gone.
 
   explicit LateThreads(Clock& clock) : clock_(clock) {}
   KJ_DISALLOW_COPY(LateThreads);
@@ -23,9 +25,10 @@ class LateThreads {
   void seeBy(Ran ran) { ran_ = kj::mv(ran); }
   void answered(int32_t tid);
   uint64_t unseenMs() const { return unseenMs_; }
-  // When one was answered last of which nothing can be known.
+  // Returns the time of the last reply to a thread whose state cannot be seen.
   Task<bool> allRan();
-  // Since this call, or kLateMs are over. False: there was none to wait for.
+  // Waits until all such threads have run since this call, for at most kLateMs. Yields false if
+  // there was no thread to wait for.
 
   static constexpr uint64_t kLateMs = 200;
 
@@ -33,7 +36,7 @@ class LateThreads {
   Clock& clock_;
   kj::Maybe<Ran> ran_;
   uint64_t unseenMs_ = 0;
-  std::unordered_map<int32_t, uint64_t> answered_;  // by thread: when last, in ms
+  std::unordered_map<int32_t, uint64_t> answered_;  // The time of each thread's last reply, in ms.
   size_t sweepAt_ = 64;
 };
 

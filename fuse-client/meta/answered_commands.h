@@ -3,8 +3,9 @@
 // again to the next leader (Y9).
 //
 // Thread: the loop's. Owner: OpLog.
-// Invariant: all commands are of one term and one session, in the order of their answers. That session is
-// the current one, or until the first attach that of a crashed predecessor (U8).
+// Invariant: all commands belong to one term and one session, and are in the order of their
+// replies. That session is the current one or, until the first attach, that of a crashed
+// predecessor (U8).
 
 #include "common/async/task.h"
 #include "common/base/env.h"
@@ -22,18 +23,23 @@ namespace dfs {
 class AnsweredCommands {
  public:
   void add(const Moment& at, kj::Own<capnp::MallocMessageBuilder> command);
-  // `at` is the log position in the answer. The command must be complete as Session.applyAgain says.
-  void confirm(const Moment& upTo);  // The log is on disk up to there.
+  // `at` is the log position in the reply. The command must be complete, as Session.applyAgain
+  // requires.
+  void confirm(const Moment& upTo);  // Forgets the commands up to there, which are on disk.
   void clear() { forgetOldest(commands_.size()); }
-  bool awaitRepeat(const Moment& term) const;  // They were answered in another term than this.
+  bool awaitRepeat(const Moment& term) const;
+  // Returns whether there are commands that were answered in a term other than `term`.
 
   Task<Moment> sendAgain(Env& env, schema::Session::Client server);
-  // Returns the position in their term up to which they are known to be on disk, and forgets them
-  // all. If it throws, the connection is lost, and they are kept. REQUIRES: awaitRepeat().
+  // Sends the commands again, forgets them all, and returns the position in their term up to which
+  // they are known to be on disk. If the connection is lost, it throws and keeps them.
+  // REQUIRES: awaitRepeat().
 
   void recordIn(Recorder recorder) { recorder_ = recorder; }
   void restore(schema::ClientState::Crash::Reader from);
-  void dropInherited();  // The start of this process's session has synced their term.
+  void dropInherited();
+  // Forgets a predecessor's commands, because the start of this process's session has synced their
+  // term.
 
  private:
   struct Answered {
@@ -41,7 +47,9 @@ class AnsweredCommands {
     kj::Own<capnp::MallocMessageBuilder> command;
   };
 
-  size_t fill(schema::Session::ApplyAgainParams::Builder to, size_t from);  // Returns how many.
+  size_t fill(schema::Session::ApplyAgainParams::Builder to, size_t from);
+  // Returns how many commands it has added.
+
   void forgetOldest(size_t count);
 
   Moment term_;

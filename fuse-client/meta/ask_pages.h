@@ -1,5 +1,5 @@
 #pragma once
-// Queries about a tree whose answer comes in pages.
+// Runs a query about a tree whose reply comes in pages.
 //
 // Thread: the loop's.
 
@@ -11,8 +11,8 @@ namespace dfs {
 template <typename Results, typename Make, typename Take>
 Task<Errno> askPages(MetadataClient& metadata, InodeId directory, Caller caller, Make make,
                      Take take) {
-  // `make` returns a request, of which this sets `directory`, `credentials` and `after`. `take` gets
-  // each page. Errors are those of askChecked(). `metadata` outlives the task.
+  // `make` returns a request, in which this function sets `directory`, `credentials` and `after`.
+  // `take` gets each page. Errors are those of askChecked(). `metadata` must outlive the task.
   uint64_t after = 0;
   auto makePage = [&](schema::Session::Client& session) {
     auto request = make(session);

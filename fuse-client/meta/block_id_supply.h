@@ -1,12 +1,12 @@
 #pragma once
-// The ids for one kind of new blocks, fetched ahead, used round robin over chains so that the blocks
-// of a file lie on different ones. The name server hands them out where there is room; what has
-// filled since is told by refused().
+// Supplies prefetched ids for one kind of new block. It uses the chains round robin, so that the
+// blocks of a file lie on different chains. The name server hands out ids of chains that have room;
+// the caller uses refused() to report a chain that has filled up since.
 //
 // Thread: the loop's. Owner: BlockIdCache.
 // Invariants:
-//   1. An id is given out once, and only under the session that it was handed to (R3).
-//   2. next() and nextForSmallFile() give none of a chain that is down while another one serves.
+//   1. An id is given out once, and only under the session to which it was allotted (R3).
+//   2. next() and nextForSmallFile() give no id of a chain that is down while another chain serves.
 
 #include "common/async/waiting.h"
 #include "fuse-client/remote/session.h"
@@ -21,7 +21,7 @@ class BlockIdSupply {
  public:
   struct Kind {
     StoragePolicy policy;
-    bool small = false;                             // J3
+    bool small = false;  // The ids are for the first blocks of small files, which go to SSDs (J3).
     auto operator<=>(const Kind&) const = default;  // NOLINT(modernize-use-nullptr)
   };
   BlockIdSupply(Session& session, kj::TaskSet& tasks, Kind kind)
@@ -30,18 +30,21 @@ class BlockIdSupply {
 
   struct Fresh {
     BlockId block;
-    uint64_t batch;  // in which its id came
+    uint64_t batch;  // The number of the batch in which the id came.
   };
   Task<Outcome<Fresh>> next(kj::Maybe<ChainId> notOn);
-  // NO_SPACE: no chain has room (or only `notOn`). Waits while the name server is away.
+  // Fails with NO_SPACE if no chain other than `notOn` has room. Waits while the name server is
+  // unreachable.
   Task<Outcome<BlockId>> nextOn(ChainId chain, kj::Function<std::vector<ChainId>()> upcoming);
-  // For the copy of a block of that chain (B7). If the name server must be asked, it is also asked for the chains that will
-  // probably be wanted next. Fewer than 2 * kIdsPerChain are kept for a chain.
+  // Yields an id on that chain, for the copy of one of its blocks (B7). If the name server must be
+  // asked, the request also covers `upcoming`, the chains that will probably be needed next. Fewer
+  // than 2 * kIdsPerChain ids are kept per chain.
   kj::Promise<Outcome<Fresh>> nextForSmallFile();
-  // As next(). Once this mount has written many, a run of them goes to one chain, so that a resync finds them side by side (H12).
+  // Works like next(). Once this mount has written many small files, consecutive files go to one
+  // chain, so that a resync finds them side by side (H12).
   void refused(uint64_t batch);
-  // A chain of that batch is full, and others may be whose ids came then or before: these are dropped, and the
-  // name server is asked where there is room now.
+  // Reports that a chain of that batch is full. Other chains may be full too, so the ids of that
+  // and all earlier batches are dropped, and the name server is asked again where there is room.
 
  private:
   struct Range {
@@ -70,15 +73,19 @@ class BlockIdSupply {
   const Kind kind_;
   uint64_t era_ = 0;
   std::deque<Range> ranges_;
-  std::deque<Range> runs_;  // for small files; not part of left_
+  std::deque<Range> runs_;  // For small files. They do not count in `left_`.
   uint32_t filesUntilRunsFetch_ = kBatchMax;
   uint64_t left_ = 0;
   uint64_t batches_ = 0;
-  uint64_t avoidedBatch_ = 0;  // the last of which ids were dropped because their chain is down
+  uint64_t avoidedBatch_ = 0;
+  // The last batch of which ids were dropped because their chain is down.
+
   uint32_t batch_ = kBatchMin;
   FifoLock fetching_;
   bool aheadRuns_ = false;
-  std::map<ChainId, std::vector<BlockId>> forCopies_;  // ascending
+  std::map<ChainId, std::vector<BlockId>> forCopies_;
+  // The ids of each chain are in ascending order.
+
   std::set<ChainId> awaitedChains_;
   FifoLock fetchingForCopies_;
 };

@@ -1,5 +1,6 @@
 #pragma once
-// What the metadata cache knows of one directory: names, absent ones too, and one contiguous part of its listing.
+// What the metadata cache knows of one directory: present and absent names, and one contiguous part
+// of its listing.
 //
 // Thread: the loop's. Owner: MetadataCache, which decides what may be inserted and served.
 
@@ -15,7 +16,7 @@ namespace dfs {
 
 class CachedDirectory {
  public:
-  static constexpr uint64_t kFirstCookie = 2;  // below it are `.` and `..`
+  static constexpr uint64_t kFirstCookie = 2;  // The cookies up to this one belong to `.` and `..`.
   using Page = schema::Session::ReaddirResults::Reader;
   struct Listed {
     std::string name;
@@ -25,22 +26,30 @@ class CachedDirectory {
   };
   struct Listing {
     InodeId parent;
-    kj::ArrayPtr<const Listed> entries;  // by cookie; valid until the next change of the cache
-    bool isComplete = false;             // the directory has no others
+    kj::ArrayPtr<const Listed> entries;
+    // Sorted by cookie, and valid until the next change of the cache.
+
+    bool isComplete = false;  // The directory has no other entries.
   };
 
   size_t size() const { return names_.size() + listed_.size(); }
   size_t nameCount() const { return names_.size(); }
-  bool hasAllNames() const { return hasAllNames_; }  // a name without a record is absent
-  bool isEmpty() const;                              // false also if that is not known
+  bool hasAllNames() const { return hasAllNames_; }  // If true, a name without a record is absent.
+  bool isEmpty() const;                              // Also returns false if that is not known.
   const kj::Maybe<InodeId>* record(const std::string& name) const;
-  // nullptr: there is none. 0: the name is absent. Null: it is the exception to hasAllNames().
+  // Returns nullptr if the name has no record. A record of 0 means that the name is absent. A null
+  // record means that the name is unknown, as an exception to hasAllNames().
   Listing listed() const;
-  kj::Maybe<Listing> listedAfter(uint64_t cookie) const;  // null: not known
-  bool isListedAround(uint64_t cookie) const;  // the cached part includes it, or ends at it
+  kj::Maybe<Listing> listedAfter(uint64_t cookie) const;
+  // Returns null if the entries after the cookie are not known.
 
-  void insertName(const std::string& name, InodeId ino);  // 0: it is absent
-  void insertPage(uint64_t from, Page page);              // from: the cookie that was asked with
+  bool isListedAround(uint64_t cookie) const;
+  // Returns whether the cached part of the listing includes the cookie, or ends at it.
+
+  void insertName(const std::string& name, InodeId ino);
+  // Inode 0 records that the name is absent.
+
+  void insertPage(uint64_t from, Page page);  // `from` is the cookie of the request.
   void setCreatedEmpty() { hasAllNames_ = true; }
   void invalidateName(const std::string& name);
   void invalidateListing();
@@ -51,9 +60,11 @@ class CachedDirectory {
 
   std::unordered_map<std::string, kj::Maybe<InodeId>> names_;
   bool hasAllNames_ = false;
-  uint64_t namedTo_ = 0;  // all entries up to that cookie are in names_; 0: no listing is under way
+  uint64_t namedTo_ = 0;
+  // All entries up to this cookie are in `names_`. Zero means that no listing is in progress.
+
   uint64_t listedFrom_ = kFirstCookie;
-  std::vector<Listed> listed_;  // the entries after that cookie
+  std::vector<Listed> listed_;  // The entries after `listedFrom_`.
   bool isListedToEnd_ = false;
   InodeId parent_;
 };

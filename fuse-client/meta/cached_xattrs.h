@@ -1,5 +1,6 @@
 #pragma once
-// What the name server has said about one inode's extended attributes: values, absences, and the list of names.
+// Caches one inode's extended attributes as the name server has reported them: values, absences,
+// and the list of names.
 //
 // Thread: the loop's; a value. Owner: MetadataCache.
 // Invariant: bytes() <= kBytesMax. What does not fit is not kept.
@@ -14,19 +15,21 @@ namespace dfs {
 
 class CachedXattrs {
  public:
-  using Value = std::optional<std::string>;  // null: there is no such attribute
-  using Names = std::vector<std::string>;    // of all namespaces, whoever may see them
+  using Value = std::optional<std::string>;  // Null means that there is no such attribute.
+  using Names = std::vector<std::string>;
+  // The names in all namespaces, regardless of who may see them.
+
   static constexpr size_t kBytesMax = 16U << 10;
 
   const Value* value(const std::string& name) const {
-    // Null: not known.
+    // Returns null if the value is not known.
     auto found = values_.find(name);
     if (found != values_.end()) return &found->second;
     static const Value absent;
     return names_ && std::ranges::find(*names_, name) == names_->end() ? &absent : nullptr;
   }
   const std::optional<Names>& names() const { return names_; }
-  size_t bytes() const { return bytes_; }  // of memory, roughly
+  size_t bytes() const { return bytes_; }  // Returns the approximate memory use.
 
   void putValue(const std::string& name, const Value& value) {
     if (!values_.contains(name) && reserve(kEntryBytes + name.size() + (value ? value->size() : 0)))

@@ -1,7 +1,9 @@
 #pragma once
-// Sends one attempt of a command. Commits of files that are ready in the same turn of the loop share one RPC (Y4).
+// Sends one attempt of a command. Commits of files that are ready in the same turn of the loop
+// share one RPC (Y4).
 //
-// Thread: the loop's. Owner: Mutations. Errors: those of the RPC; a shared one fails for all its commands.
+// Thread: the loop's. Owner: Mutations.
+// Errors: those of the RPC. If a shared RPC fails, all its commands fail.
 
 #include "common/async/batcher.h"
 #include "fuse-client/meta/op_log.h"
@@ -17,10 +19,11 @@ class CommandSender {
   CommandSender(Session& session, OpLog& oplog);
 
   kj::Promise<Response> send(schema::Session::Client server, Request request);
-  // REQUIRES: the request was made from `server`, the session's present connection.
+  // REQUIRES: the request was made from `server`, the session's current connection.
   bool mayJoinQueue(schema::Command::Reader command) const;
   Task<Response> sendBehindQueue(schema::Session::Client server, Request request);
-  // As send(), but after the commands that are queued now (D3), and if possible in their RPC.
+  // Works like send(), but sends the command after those that are already queued (D3), and if
+  // possible in their RPC.
 
  private:
   struct Attempt {
@@ -33,7 +36,7 @@ class CommandSender {
 
   Session& session_;
   OpLog& oplog_;
-  Batcher<uint64_t, Attempt, Response> commits_;  // by connection
+  Batcher<uint64_t, Attempt, Response> commits_;  // Batched by connection.
 };
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// The calls that a replay makes to the name server. They pass the OpLog, which waits for the replay.
+// The calls that a replay makes to the name server. They bypass the OpLog, which waits for the
+// replay.
 //
 // Thread: the loop's. Owner: MetadataReplay; it outlives its promises.
 
@@ -16,16 +17,19 @@ class ConditionalCommands {
       : session_(session), mutations_(mutations) {}
 
   Task<Outcome<VersionChanges>> apply(schema::Command::Reader command, Precondition precondition);
-  // CHANGED: the precondition does not hold. IO: the session has ended first, and the command may
-  // be sent again. No versions: the reply was lost with the session. `command` outlives the task.
+  // Fails with CHANGED if the precondition does not hold. Fails with IO if the session has ended
+  // first; the command may then be sent again. Yields no versions if the command was applied but
+  // its reply was lost with the session. `command` must outlive the task.
 
   struct State {
-    uint64_t version = 0;  // 0: it does not exist
+    uint64_t version = 0;  // Zero means that the inode does not exist.
     uint32_t mode = 0, links = 0;
     bool isFile = false;
   };
-  Task<State> stateOf(InodeId ino);  // waits for its lease holder
-  Task<std::optional<std::set<uint64_t>>> appliedRequests(SessionId ended);  // none: unknown
+  Task<State> stateOf(InodeId ino);  // Waits for the holder of the inode's lease.
+  Task<std::optional<std::set<uint64_t>>> appliedRequests(SessionId ended);
+  // Yields the sequence numbers of the ended session's applied requests, or null if they are
+  // unknown.
 
  private:
   Session& session_;

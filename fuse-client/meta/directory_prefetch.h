@@ -1,6 +1,6 @@
 #pragma once
-// Prefetches a directory's listing, with attributes and block lists, when a program looks up several names in it one after the other. One
-// page answers hundreds of lookups.
+// Prefetches a directory's listing, with attributes and block maps, when a program looks up several
+// names in it one after the other. One page answers hundreds of lookups.
 //
 // Thread: the loop's. Owner: Lookups.
 
@@ -17,17 +17,19 @@ class DirectoryPrefetch {
   KJ_DISALLOW_COPY(DirectoryPrefetch);
 
   uint32_t missed(InodeId directory);
-  // A lookup there was not answered by the cache. Returns its `listBelow`: the first one may bring a small directory's listing.
+  // Call this when the cache cannot answer a lookup in the directory. Returns `listBelow` for that
+  // lookup's RPC, since the first miss may fetch the listing of a small directory along.
   void answered(InodeId directory, uint32_t listBelow,
                 schema::Session::LookupResults::Reader answer);
   Task<void> notFound(InodeId directory);
-  // Nor by the name server. A create needs to know that its name is free (D1), so after a few of
-  // these all names of a leased directory are fetched. The caller waits: a change would spoil that.
+  // Call this when the name server has not found the name either. A create must know that its name
+  // is free (D1), so after a few such lookups this fetches all names of a leased directory. The
+  // caller must wait, because a concurrent change would spoil the listing.
 
  private:
   struct Seen {
-    uint64_t questions = 0, hits = 0;  // since the last page was asked for
-    uint32_t pageEntries = 0;          // of the last page; a busy leader sends short ones
+    uint64_t questions = 0, hits = 0;  // Misses and hits since the last page was requested.
+    uint32_t pageEntries = 0;  // The size of the last page. A busy leader sends short pages.
     uint64_t listedTo = 0;
     bool listing = false;
   };
@@ -38,9 +40,10 @@ class DirectoryPrefetch {
   DirectoryLeases& leases_;
   kj::TaskSet& tasks_;
   PrefetchBudget budget_;
-  PrefetchBudget firstMissBudget_;  // starts empty, so a few lookups fetch nothing
+  PrefetchBudget firstMissBudget_;  // Starts empty, so a few lookups fetch nothing.
   std::map<InodeId, Seen> directories_;
-  std::map<InodeId, uint32_t> absentLeft_;  // until the names are fetched
+  std::map<InodeId, uint32_t> absentLeft_;
+  // The lookups of absent names that remain until all names are fetched.
 };
 
 }  // namespace dfs

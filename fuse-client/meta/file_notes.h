@@ -1,5 +1,6 @@
 #pragma once
-// Writes and closes that the change feed has yet to hear of (I4). They travel with the next command, which keeps them in order with it.
+// Queues the writes and closes that have not yet been reported to the change feed (I4). They travel
+// with the next command, which keeps them in order with that command.
 //
 // Thread: the loop's. Owner: Mutations.
 // Invariant: a note stays here until a command that carried it has succeeded, or it is dropped.
@@ -21,7 +22,7 @@ class FileNotes {
   struct Note {
     InodeId ino;
     Kind kind;
-    uint64_t atMs;  // bootMs
+    uint64_t atMs;  // In bootMs.
   };
   class Carried {
     // The notes of one command. They return to the queue unless done() is called.
@@ -44,8 +45,8 @@ class FileNotes {
   bool empty() const { return queue_->empty(); }
   size_t size() const { return queue_->size(); }
   bool hasCloseOf(InodeId ino) const;
-  std::unique_ptr<Carried> attachTo(
-      schema::Command::Builder command);  // the oldest ones; null: none
+  std::unique_ptr<Carried> attachTo(schema::Command::Builder command);
+  // Attaches the oldest notes to the command. Returns null if it attaches none.
 
  private:
   Clock& clock_;
@@ -53,7 +54,7 @@ class FileNotes {
 };
 
 inline uint32_t ageMsOf(uint64_t atMs, uint64_t nowMs) {
-  // A lower bound, although both are rounded down.
+  // Returns a lower bound on the age, even though both times are rounded down.
   return static_cast<uint32_t>(std::min<uint64_t>(nowMs > atMs ? nowMs - atMs - 1 : 0, UINT32_MAX));
 }
 

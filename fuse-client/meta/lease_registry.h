@@ -14,14 +14,15 @@ namespace dfs {
 
 class LeaseRegistry {
  public:
-  kj::Own<FileLease> add(InodeId ino);  // not held yet
+  kj::Own<FileLease> add(InodeId ino);  // The new lease is not held yet.
   void remove(InodeId ino) { leases_.erase(ino.value); }
 
   bool isHeld(InodeId ino) const;
-  bool isExclusive(InodeId ino) const;             // held, and not recalled
-  bool isInUse(InodeId ino) const;                 // held, being asked for, or being given back
-  std::optional<LinkRule>* linkRule(InodeId ino);  // null: it has no entry
-  void invalidateAttributes(InodeId ino);          // those cached under its lease, if any
+  bool isExclusive(InodeId ino) const;  // The lease is held, and not recalled.
+  bool isInUse(InodeId ino) const;      // The lease is held, requested or being returned.
+  std::optional<LinkRule>* linkRule(InodeId ino);  // Returns null if the inode has no entry.
+  void invalidateAttributes(InodeId ino);
+  // Invalidates the attributes that are cached under the inode's lease, if any.
 
  private:
   std::unordered_map<uint64_t, kj::Own<FileLease>> leases_;

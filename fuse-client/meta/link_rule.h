@@ -1,5 +1,5 @@
 #pragma once
-// Where a leased file is sure to be allowed a further name, as its grant has told (D1).
+// Says where a leased file is certainly allowed another hard link, according to its grant (D1).
 //
 // Thread: any; a value.
 
@@ -11,10 +11,11 @@
 namespace dfs {
 
 struct LinkRule {
-  // In a directory without a quota, under this policy.
+  // The link is allowed in a directory that has this policy and no quota.
   StoragePolicy policy;
   std::optional<Time> onlyAtCtime;
-  // If it had several names: they may lie under other rules, which would apply once one is removed.
+  // Set if the file had several names; the rule then holds only while the file has this ctime. The
+  // other names may lie under other quotas or policies, which would apply once a name is removed.
 };
 
 }  // namespace dfs

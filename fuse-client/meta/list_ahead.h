@@ -1,11 +1,14 @@
 #pragma once
-// Fetches the listings of directories before a program that walks a tree asks for them, many in one RPC (M13). Below a leased directory
-// they bring their leases (D6). They go into the MetadataCache by its usual rules, and programs get them only from there.
+// Fetches the listings of directories before a program that walks a tree asks for them, many in one
+// RPC (M13). Below a leased directory the listings bring their leases (D6). They go into the
+// MetadataCache by its usual rules, and programs get them only from there.
 //
-// Thread: the loop's. Owner: Client. Amounts are items: entries, and one for each directory.
+// Thread: the loop's. Owner: Client. Amounts are in items: one per entry, and one per directory.
 // Invariants:
-//   1. What is fetched and not used is at most half of what programs have listed and the cache did not have before.
-//   2. One RPC is in flight at a time. It waits for no recall and no queued command, so a program may wait for it.
+//   1. The items that are fetched but not used are at most half of those that programs have listed
+//      and that were not cached before.
+//   2. One RPC is in flight at a time. It waits for no recall and no queued command, so a program
+//      may wait for it.
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
@@ -27,22 +30,27 @@ class ListAhead {
   KJ_DISALLOW_COPY(ListAhead);
 
   kj::Maybe<kj::Promise<void>> listingBegins(InodeId directory);
-  // A program's. It should wait for the promise, if any, before it looks into the cache.
+  // Call this when a program begins a listing. The caller should wait for the promise, if there is
+  // one, before it looks into the cache.
   void pageListed(InodeId directory, bool fromCache);
 
   bool isFetching(InodeId directory) const;
-  Task<void> fetched(InodeId directory);  // the reply has come; it may lack the directory
-  uint64_t hits() const { return hits_; }  // directories that a program then listed from the cache
+  Task<void> fetched(InodeId directory);
+  // Waits for the reply to the current fetch, which may lack the directory.
+
+  uint64_t hits() const { return hits_; }
+  // Returns the number of prefetched directories that a program has then listed from the cache.
 
   struct Tree {
     InodeId ino;
-    uint32_t levels;  // below it
+    uint32_t levels;  // How many levels below `ino` to fetch.
   };
   using Results = schema::Session::ListTreesResults;
   bool mayFetch();
   Task<std::optional<capnp::Response<Results>>> askTrees(std::vector<Tree> trees, uint32_t room,
                                                          bool wantsLeases);
-  // The RPC alone. None: it has failed, or must not be cached. REQUIRES: mayFetch().
+  // Makes the RPC without caching its reply. Yields null if the RPC has failed, or the reply must
+  // not be cached. REQUIRES: mayFetch().
 
  private:
   using Place = WalkOrder::Place;
@@ -52,7 +60,7 @@ class ListAhead {
   void follow(InodeId directory);
   Task<void> leaseAndFetch(InodeId parent, InodeId directory);
   uint32_t levelsBelow(Place place) const;
-  void addSubdirectories(Place place);  // as far as the cache has them
+  void addSubdirectories(Place place);  // Adds those that are in the cached listing.
   bool isWanted(Place place);
   std::vector<InodeId> choose(uint32_t room);
   void fetchMore();
@@ -71,8 +79,10 @@ class ListAhead {
   uint64_t lastListingMs_ = 0;
   uint32_t descents_ = 0;
   uint32_t deepest_ = 0;
-  bool staysShallow_ = false;  // it has passed over the directories below deepest_
-  uint32_t restsFor_ = 0;      // listings, because enough is ready
+  bool staysShallow_ = false;  // The walk has skipped the directories below `deepest_`.
+  uint32_t restsFor_ = 0;
+  // The number of listings for which fetching pauses, because enough is prefetched.
+
   std::vector<InodeId> fetching_;
   Signal replied_;
 };

@@ -1,5 +1,6 @@
 #pragma once
-// A command that was acknowledged to a program and waits in the OpLog, with what a replay needs (D5).
+// A command that was acknowledged to a program and waits in the OpLog, with the information that a
+// replay needs (D5).
 //
 // Thread: the loop's.
 
@@ -17,30 +18,34 @@ namespace dfs {
 
 struct LoggedCommand {
   kj::Own<capnp::MallocMessageBuilder> command;
-  InodeId subject;               // what it creates, renames, removes or changes
-  uint32_t mode = 0;             // of the subject afterwards
-  InodeId made;                  // by a create
-  uint64_t grant = 0;            // the sequence of the lease on that; 0: none
-  InodeId replaced = {};         // by a rename
-  QuotaCharge charge = {};       // of a create
-  uint32_t modeBefore = 0;       // of the subject
-  VersionChanges versions = {};  // as predicted, of all that it touches. `after` may be 0: unknown
+  InodeId subject;          // The inode that the command creates, renames, removes or changes.
+  uint32_t mode = 0;        // The subject's mode afterwards.
+  InodeId made;             // The inode that a create makes.
+  uint64_t grant = 0;       // The grant number of the lease on `made`, or 0 if there is none.
+  InodeId replaced = {};    // The inode that a rename replaces.
+  QuotaCharge charge = {};  // The quota charge of a create.
+  uint32_t modeBefore = 0;  // The subject's mode before the command.
+  VersionChanges versions = {};
+  // The predicted versions of all inodes that the command touches. An `after` of 0 means unknown.
 
   schema::Command::Builder root() { return command->getRoot<schema::Command>(); }
   void toWire(schema::Session::Ordered::Builder to);
 
   void save(schema::ClientState::QueuedCommand::Builder to);
   static LoggedCommand restore(schema::ClientState::QueuedCommand::Reader from);
-  // Without `made` and `charge`, which end with the session.
+  // Does not restore `made` and `charge`, which end with the session.
 };
 
 struct ReplayResult {
-  std::set<InodeId> lost =
-      {};  // by steps that were left out or went to another name; the log has their paths
-  std::set<InodeId> unprotected = {};  // a change of their mode or owner was left out
-  std::set<InodeId> misplaced = {};    // their move to another directory was
-  std::set<InodeId> unremoved = {};    // their removal was
-  std::map<InodeId, EntryName> unfinishedSaves = {};  // files, and the names that they were to take
+  std::set<InodeId> lost = {};
+  // The inodes and names concerned by steps that were skipped or diverted to another name. The
+  // mount logs their paths.
+
+  std::set<InodeId> unprotected = {};  // Inodes whose change of mode or owner was skipped.
+  std::set<InodeId> misplaced = {};    // Inodes whose move to another directory was skipped.
+  std::set<InodeId> unremoved = {};    // Inodes whose removal was skipped.
+  std::map<InodeId, EntryName> unfinishedSaves = {};
+  // Files whose rename over another file was skipped, with the names that they were to take.
 };
 
 }  // namespace dfs

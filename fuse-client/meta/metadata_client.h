@@ -1,5 +1,6 @@
 #pragma once
-// Queries to the name server. Each comes after the mutations that this mount has queued (D3), and is retried until it is answered.
+// Sends queries to the name server. Each follows the mutations that this mount has queued (D3), and
+// is retried until it is answered.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -14,19 +15,21 @@ class MetadataClient {
   KJ_DISALLOW_COPY(MetadataClient);
 
   template <typename Results, typename Make> Task<capnp::Response<Results>> ask(Make make) {
-    // As Session::ask.
+    // See Session::ask().
     return oplog_.askAfter<Results>(kj::mv(make));
   }
   Task<Outcome<std::pair<Attr, DataVersion>>> getattr(InodeId ino, bool takesReport = false);
-  // Always an RPC; caches the reply. Another mount that writes the file flushes it, unless a report is taken (G15).
+  // Always makes an RPC, and caches the reply. Another mount that is writing the file must flush it
+  // first, unless `takesReport` lets that mount report the attributes instead (G15).
   Task<capnp::Response<schema::Session::RowsResults>> rows(InodeId ino, uint64_t first,
                                                            uint32_t count);
   Task<Outcome<FsStat>> statfs(InodeId ino = {}, bool afterQueued = true,
                                StoragePolicy policy = {});
-  // Without an inode: of the whole cluster, as far as that policy can use it.
+  // Without an inode, it reports on the whole cluster, as far as that policy can use it.
 
   Attr attrOf(schema::Attr::Reader attr);
-  // Every attribute record on its way to the kernel passes here: it advances the clock, and may end the kernel's timeouts (V5).
+  // Converts attributes from the wire. All attributes on their way to the kernel must pass through
+  // here, because this advances the clock and tells KernelTimeouts of new permissions (V5).
   const View& view() { return session_.view(); }
   ClusterClock& clock() { return session_.clock(); }
 
@@ -39,7 +42,7 @@ class MetadataClient {
 
 template <typename Results, typename Make>
 Task<Outcome<capnp::Response<Results>>> askChecked(MetadataClient& metadata, Make make) {
-  // It returns the reply's error, or the call's failure, as a value.
+  // Returns the reply's error, or the call's failure, as a value.
   auto tried =
       co_await attempt(kj::Promise<capnp::Response<Results>>(metadata.ask<Results>(kj::mv(make))));
   KJ_IF_MAYBE(failure, tried.failure) co_return errnoOf(*failure);

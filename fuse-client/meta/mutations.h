@@ -1,8 +1,9 @@
 #pragma once
-// Metadata changes: applies each exactly once, whatever happens to the connection.
+// Applies each metadata change exactly once, whatever happens to the connection.
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: a mutation keeps its request id, and is retried until it is answered or its session has ended, even if its caller has gone.
+// Invariant: a mutation keeps its request id, and is retried until it is answered or its session
+// has ended, even if its caller has gone.
 
 #include "fuse-client/meta/command_sender.h"
 #include "fuse-client/meta/file_notes.h"
@@ -16,26 +17,29 @@ class Mutations {
   class Listener {
    public:
     virtual void grantAbandoned(InodeId file, uint64_t sequence) = 0;
-    // A lease was granted to a caller who has gone, and must be released.
+    // A lease was granted to a caller that has gone, and must be released.
   };
 
   Mutations(Session& session, KernelCache& kernel, MetadataCache& cache, OpLog& oplog,
             DirectoryLeases& leases, WriteBehind& writeBehind, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Mutations);
-  void setListener(Listener& listener) { listener_ = listener; }  // before the first mutation
+  void setListener(Listener& listener) { listener_ = listener; }
+  // Call this before the first mutation.
 
   kj::Promise<Applied> apply(Fill fill, kj::Maybe<uint64_t> onlyEra = nullptr);
-  // Dropping the promise does not stop what has been sent. onlyEra: what depends on a lease must not be sent by a later session (IO).
-  // Some are answered before they are sent (D).
+  // Some mutations are answered before they are sent (rules D). Dropping the promise does not stop
+  // a command that has been sent. A command that depends on a lease must not be sent by a later
+  // session: with `onlyEra`, it fails with IO in any other session generation.
   kj::Promise<Applied> applyReplayed(schema::Command::Reader command,
                                      const Precondition& precondition);
-  // The same for a step of a replay, which all other mutations wait for. IO if the session ends first.
+  // Applies a step of a replay, for which all other mutations wait. Fails with IO if the session
+  // ends first.
 
-  FileNotes& notes() { return notes_; }  // apply() takes them along
-  Task<void> sendNotes();                // those that wait now. They are dropped if that fails
+  FileNotes& notes() { return notes_; }  // apply() attaches these to its commands.
+  Task<void> sendNotes();  // Sends the notes that are waiting. They are dropped if that fails.
 
  private:
-  enum class Order { AFTER_ALL, ANY };  // relative to the OpLog
+  enum class Order { AFTER_ALL, ANY };  // The order relative to the commands in the OpLog.
 
   kj::Promise<Applied> start(kj::Own<capnp::MallocMessageBuilder> message,
                              kj::Maybe<uint64_t> onlyEra);

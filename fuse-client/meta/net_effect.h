@@ -11,11 +11,13 @@ namespace dfs {
 
 struct NetEffect {
   std::vector<LoggedCommand> steps;
-  // Creations, under their final names, and changes of attributes. A directory comes before what is in it. Nothing is left of an
-  // inode that was both created and removed.
-  std::vector<LoggedCommand> dropped;  // removals and renames of what the name server has
+  // The creations, under their final names, and the changes of attributes. A directory comes before
+  // its contents. Nothing is left of an inode that was both created and removed.
+  std::vector<LoggedCommand> dropped;
+  // The removals and renames of inodes that the name server already has.
 };
 
-NetEffect netEffectOf(std::vector<LoggedCommand> queue);  // REQUIRES: none of it was applied
+NetEffect netEffectOf(std::vector<LoggedCommand> queue);
+// REQUIRES: none of the commands has been applied.
 
 }  // namespace dfs

@@ -1,8 +1,10 @@
 #pragma once
-// What the name server will answer to a command of this mount, where nobody else can have a say in it (D): in directories that the mount
-// owns, and about files that it holds exclusively. What it does not know for certain it leaves to the name server.
+// Predicts the name server's reply to a command of this mount where no other mount can influence it
+// (rules D): in directories and for files on which this mount has an exclusive lease. It leaves
+// every uncertain case to the name server.
 //
-// Thread: the loop's. Owner: WriteBehind. The rules themselves are those of the name server (common/posix/inode_rules.h).
+// Thread: the loop's. Owner: WriteBehind. It applies the name server's own rules
+// (common/posix/inode_rules.h).
 
 #include "common/base/identity.h"
 #include "common/posix/acl.h"
@@ -16,32 +18,35 @@
 namespace dfs {
 
 struct NewInode {
-  // What a new one gets of the name server, fetched before.
+  // The prefetched values that the name server allots for a new inode.
   InodeId ino;
-  uint64_t grant = 0;       // the sequence of `exclusive` on it
-  uint32_t blockBytes = 0;  // of a file
+  uint64_t grant = 0;       // The grant number of its exclusive lease.
+  uint32_t blockBytes = 0;  // The block size, if it is a file.
 };
 
 struct Prediction {
-  kj::Own<capnp::MallocMessageBuilder> message;  // root: Session.ApplyResults
-  bool changes = true;                           // false: the command has nothing to do
-  kj::Own<schema::Attr::Reader> source = {};     // the directory that a rename leaves, if it does
-  InodeId replaced = {};                         // by a rename
+  kj::Own<capnp::MallocMessageBuilder> message;  // Its root is a Session.ApplyResults.
+  bool changes = true;                           // False if the command has nothing to do.
+  kj::Own<schema::Attr::Reader> source = {};     // The directory that a rename leaves, if any.
+  InodeId replaced = {};                         // The inode that a rename replaces.
 };
 
 class Predictor {
  public:
   using Holds = kj::Function<bool(InodeId)>;
-  using DefaultAcl = kj::Function<const Acl*(InodeId directory)>;  // null: not known
+  using DefaultAcl = kj::Function<const Acl*(InodeId directory)>;
+  // Returns null if the ACL is not known.
 
   Predictor(MetadataCache& cache, Holds holds, DefaultAcl defaultAcl)
       : cache_(cache), holds_(kj::mv(holds)), defaultAcl_(kj::mv(defaultAcl)) {}
-  // holds: the session has the inode to itself, and nobody waits for it.
+  // `holds` returns whether the session has an exclusive lease on the inode that is not being
+  // recalled.
   KJ_DISALLOW_COPY(Predictor);
 
   kj::Maybe<Prediction> answer(schema::Command::Builder command, Time now, const NewInode& next,
                                const Restrictions& restrictions);
-  // Gives the command its time. next.ino is 0: none can be made. restrictions: of this machine (A22).
+  // Returns the predicted reply, or null if it is uncertain, and sets the command's time. If
+  // `next.ino` is 0, no inode can be created. `restrictions` are those of this machine (A22).
 
  private:
   kj::Maybe<Prediction> create(const Rights& by, schema::Create::Reader r, Time& now,
@@ -52,14 +57,16 @@ class Predictor {
   kj::Maybe<Prediction> setattr(const Rights& by, schema::Setattr::Reader r, const Time& now);
   kj::Maybe<Prediction> setxattr(const Rights& by, schema::Setxattr::Reader r, const Time& now);
   kj::Maybe<schema::Attr::Reader> own(InodeId ino);
-  // The attributes of what the mount has to itself, unless a command on its way may change them.
+  // Returns the attributes of an inode that this mount holds exclusively, unless a command in
+  // flight may change them.
   struct Around;
   bool handDownTheSame(const Around& one, const Around& other);
   kj::Maybe<Around> writable(const Rights& by, InodeId directory, Time& now);
-  // Null also if names in it may not be changed, or that is not certain. `now` comes after its last change.
+  // Returns null unless the directory is held and the caller may certainly change names in it.
+  // Moves `now` past the directory's last change.
   kj::Maybe<schema::Attr::Reader> removable(const Rights& by, const Around& around,
                                             capnp::Data::Reader name);
-  // What stands there, if it may lose that name.
+  // Returns the attributes of the inode under that name, if the caller may remove the name.
 
   MetadataCache& cache_;
   Holds holds_;

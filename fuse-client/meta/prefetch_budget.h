@@ -1,8 +1,9 @@
 #pragma once
-// How much more may be prefetched. Prefetching that is used pays for more. Where it is not, as in random access to more than the cache
-// holds, the budget runs out, and only misses pay for an occasional attempt.
+// Limits how much more may be prefetched. Prefetched items that are used earn further budget. If
+// they are not used, as in random access to more than the cache holds, the budget runs out, and
+// only misses pay for an occasional attempt.
 //
-// Thread: the loop's; a value. It counts items: files, or directory entries.
+// Thread: the loop's; a value. It counts items, which are files or directory entries.
 
 #include <algorithm>
 #include <cstdint>
@@ -18,7 +19,7 @@ class PrefetchBudget {
   explicit PrefetchBudget(Rates rates) : rates_(rates), items_(rates.itemsMax) {}
   PrefetchBudget(Rates rates, double items) : rates_(rates), items_(items) {}
 
-  bool allows() const { return items_ > 0; }  // a batch of any size
+  bool allows() const { return items_ > 0; }  // A positive budget allows a batch of any size.
   uint64_t items() const { return allows() ? static_cast<uint64_t>(items_) : 0; }
   void fetched(uint64_t items) { items_ -= static_cast<double>(items); }
   void hit(uint64_t items = 1) { earn(rates_.perHit * static_cast<double>(items)); }

@@ -1,5 +1,6 @@
 #pragma once
-// Recognizes a program that changes the attributes of one file after another, such as `chown -R` or `cp -rl` (D6).
+// Recognizes a program that changes the attributes of one file after another, such as `chown -R` or
+// `cp -rl` (D6).
 //
 // Thread: the loop's; a value. Owner: DirectoryLeases. Times are bootMs.
 

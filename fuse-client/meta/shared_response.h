@@ -1,5 +1,5 @@
 #pragma once
-// The replies to several commands that have shared one RPC, each as if it had come alone.
+// Splits the response to an RPC that several commands have shared into one reply per command.
 //
 // Thread: the loop's. Each part keeps the whole response alive.
 

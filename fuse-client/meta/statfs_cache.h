@@ -1,11 +1,13 @@
 #pragma once
-// Recent answers to statfs, by inode, for programs that ask in a loop (M12).
+// Caches recent replies to statfs by inode, for programs that ask in a loop (M12).
 //
 // Thread: the loop's. Owner: Client.
 // Invariants:
-//   1. No answer is served that was requested before this mount's last change, or through another attach, or without the right of M2.
-//   2. An answer lasts for a quarter of the time from that change to its request, and at most a second. So the effects that follow a
-//      change later, such as freed space, show almost as soon as without the cache.
+//   1. No reply is served that was requested before this mount's last change or over an earlier
+//      connection. None is served without the right to answer from the metadata cache (M2).
+//   2. A reply lasts for a quarter of the time from that change to its request, and at most a
+//      second. So the delayed effects of a change, such as freed space, show almost as soon as
+//      without the cache.
 
 #include "common/async/task.h"
 #include "common/base/ids.h"
@@ -27,14 +29,15 @@ class StatfsCache {
   KJ_DISALLOW_COPY(StatfsCache);
 
   Task<Outcome<FsStat>> get(InodeId ino);
-  // As MetadataClient::statfs. Without a kernel it always asks: gateways and commands base decisions on the answer.
+  // Works like MetadataClient::statfs(). Without a kernel it always asks the name server, because
+  // gateways and commands base decisions on the reply.
 
  private:
   struct Entry {
     FsStat stat;
-    uint64_t connection;  // these two as the Session had them before the request
-    uint64_t changes;
-    uint64_t untilMs;  // bootMs
+    uint64_t connection;  // Session::connection() before the request.
+    uint64_t changes;     // Session::changes() before the request.
+    uint64_t untilMs;     // In bootMs.
   };
 
   bool isCurrent(const Entry& entry);

@@ -1,9 +1,11 @@
 #pragma once
-// The inodes that this mount has changed in the part of the name server's log that may not be on disk (Y9), and those whose change
-// was lost and has yet to be reported (Y14). It makes no RPCs.
+// Tracks the inodes that this mount has changed in the part of the name server's log that may not
+// be on disk (Y9), and those whose change was lost and has yet to be reported (Y14). It makes no
+// RPCs.
 //
 // Thread: the loop's. Owner: OpLog.
-// Invariant: a change is forgotten only when the name server has confirmed it, or an fsync of its inode has reported its loss.
+// Invariant: a change is forgotten only when the name server has confirmed it, or an fsync of its
+// inode has reported its loss.
 
 #include "common/base/env.h"
 #include "common/cluster/moment.h"
@@ -18,11 +20,14 @@
 
 namespace dfs {
 
-inline constexpr InodeId kWholeMount;  // counts as lost with any inode
+inline constexpr InodeId kWholeMount;  // This key is marked as lost whenever any inode is.
 
-InodeId keyOfName(InodeId directory, Bytes name);  // stands for that entry here; no inode has it
+InodeId keyOfName(InodeId directory, Bytes name);
+// Returns a key that stands for that directory entry here, and that is no inode's number.
+
 InodeId keyOfNewName(schema::Command::Do::Reader what);
-// Of the entry that a rename or the creation of a file makes; 0 for other commands.
+// Returns the key of the entry that a rename, a link or the creation of a file makes, and 0 for
+// other commands.
 
 class UnsyncedChanges {
  public:
@@ -37,29 +42,31 @@ class UnsyncedChanges {
   bool anyOutside(const Moment& term) const;
   bool hasTerm(const Moment& term) const { return terms_.contains(term.term); }
   std::vector<Span> spans() const;
-  Moment oldestSpanEnd() const;  // empty if there is none
+  Moment oldestSpanEnd() const;  // Returns an empty position if there is no span.
   void confirm(const Moment& upTo);
-  bool loseAfter(const Moment& kept);  // the rest of its term. False: there was nothing
+  bool loseAfter(const Moment& kept);
+  // Marks the changes after `kept` in its term as lost. Returns false if there were none.
 
   void markLost(InodeId ino);
-  void markAtRisk(InodeId ino);  // it is lost if this process dies
+  void markAtRisk(InodeId ino);  // The inode's change counts as lost if this process dies.
   void endRisk();
   bool takeLost(InodeId ino);
-  void forget(InodeId key);  // of a name that is made anew
+  void forget(InodeId key);  // Forgets the key of a name that is created again.
 
-  void save(schema::ClientState::Builder to) const;  // only the losses
+  void save(schema::ClientState::Builder to) const;  // Saves only the losses.
   void restore(schema::ClientState::Reader from);
-  // A crashed process leaves only a log position. All inodes that the kernel knows count as changed there.
+  // A crashed process leaves only a log position, so all inodes that the kernel knows count as
+  // changed at that position.
   void recordIn(Recorder recorder) { recorder_ = recorder; }
 
  private:
   struct Term {
     Moment last;
-    std::map<InodeId, uint64_t> changes;  // the index of each one's last; not empty
+    std::map<InodeId, uint64_t> changes;  // The log index of each inode's last change. Never empty.
   };
   size_t remove(const Moment& border, bool above);
 
-  std::map<uint64_t, Term> terms_;  // by number
+  std::map<uint64_t, Term> terms_;  // By term number.
   std::set<InodeId> lost_, atRisk_;
   Recorder recorder_;
 };

@@ -1,11 +1,12 @@
 #pragma once
-// The directories that programs have listed and those known below them, in the order of a depth-first walk, and the place of the last
-// listing in that order. It is a guess: nothing depends on its being complete or current.
+// Keeps the directories that programs have listed, and those known below them, in the order of a
+// depth-first walk, together with the position of the last listing. This is a guess: nothing
+// depends on its being complete or current.
 //
 // Thread: the loop's. Owner: ListAhead.
 // Invariants:
-//   1. Each directory is followed by those below it. One of depth 0 begins another tree.
-//   2. It has at most one more than nodesMax directories. Only enter() removes some.
+//   1. Each directory is followed by those below it. A directory of depth 0 begins another tree.
+//   2. It holds at most nodesMax + 1 directories. Only enter() removes any.
 
 #include "common/base/ids.h"
 
@@ -24,16 +25,19 @@ class WalkOrder {
     InodeId ino;
     InodeId parent = {};
     uint32_t depth = 0;
-    bool isVisited = false;  // a program has listed it
-    bool isFetched = false;  // ahead, or the name server has passed it over
+    bool isVisited = false;  // A program has listed it.
+    bool isFetched = false;  // It was prefetched, or the name server has skipped it.
     bool hasSubdirectories = false;
-    uint64_t knownTo =
-        0;  // the cookie up to which its entries are counted, and its subdirectories added
-    uint32_t entries = 0;         // so far
-    uint32_t entriesAtLeast = 0;  // if it has not fitted a reply
-    uint32_t usedItems =
-        0;  // what its listing has earned; this and the next count as in Session.listTrees
-    uint32_t unusedItems = 0;  // fetched ahead, until it is listed
+    uint64_t knownTo = 0;
+    // The cookie up to which its entries are counted and its subdirectories added.
+
+    uint32_t entries = 0;         // The entries counted so far.
+    uint32_t entriesAtLeast = 0;  // Set if the listing has not fitted into a reply.
+    uint32_t usedItems = 0;
+    // The items for which its listing has earned budget. This and `unusedItems` count as in
+    // Session.listTrees.
+
+    uint32_t unusedItems = 0;  // The prefetched items, until a program lists them.
   };
   using Place = std::list<Node>::iterator;
 
@@ -41,22 +45,24 @@ class WalkOrder {
   KJ_DISALLOW_COPY(WalkOrder);
 
   Place end() { return nodes_.end(); }
-  Place current() { return current_; }  // or end()
-  Place find(InodeId ino);              // likewise
-  Place next(Place place);              // in the same tree; likewise
+  Place current() { return current_; }  // Returns end() if there is none.
+  Place find(InodeId ino);              // Returns end() if the directory is unknown.
+  Place next(Place place);              // Returns end() after the last directory of the same tree.
 
   Place enter(InodeId ino, size_t nodesMax);
-  // Makes it current. If it was listed before the current one, a new walk begins there.
+  // Makes the directory current. If it has been listed before and is not current already, a new
+  // walk begins there.
   void leave() { current_ = nodes_.end(); }
   Place endOfSubtree(Place place);
-  void add(Place before, InodeId ino, Place parent, size_t nodesMax);  // unless it is known
+  void add(Place before, InodeId ino, Place parent, size_t nodesMax);
+  // Does nothing if the directory is known, or there is no room.
 
  private:
   Place erase(Place place);
   void restart(Place top);
 
   std::list<Node> nodes_;
-  std::unordered_map<uint64_t, Place> places_;  // by inode
+  std::unordered_map<uint64_t, Place> places_;  // By inode.
   Place current_ = nodes_.end();
 };
 

@@ -1,8 +1,10 @@
 #pragma once
-// The disk cache's files on this machine: in DIR/dfs-cache-UID, which only that user may enter.
+// Stores the disk cache's files on this machine, in DIR/dfs-cache-UID, which only that user may
+// enter.
 //
-// Thread: the loop's. Each call is a job on threads of its own, which opens and checks the directory anew. So nothing is kept open, and
-// a disk that hangs holds up only those threads. Owner: Mount.
+// Thread: the loop's. Each call is a job on this object's own threads, and opens and checks the
+// directory anew. So nothing is kept open, and a disk that hangs blocks only those threads.
+// Owner: Mount.
 
 #include "fuse-client/vfs/cache_disk.h"
 
@@ -15,8 +17,9 @@ class CacheDirectory final : public CacheDisk {
  public:
   using Trimmer = void (*)(const std::string& directory);
   explicit CacheDirectory(std::string parent, Trimmer startTrimmer = nullptr);
-  // parent: absolute. startTrimmer: called on a thread after each listing that finds a segment.
-  ~CacheDirectory() noexcept(false) override;  // abandons threads that hang
+  // `parent` must be absolute. `startTrimmer` is called on a worker thread after each listing that
+  // finds a segment.
+  ~CacheDirectory() noexcept(false) override;  // Abandons the threads that hang.
   KJ_DISALLOW_COPY(CacheDirectory);
 
   kj::Promise<Listing> list() override;
@@ -26,7 +29,7 @@ class CacheDirectory final : public CacheDisk {
   kj::Promise<Errno> write(std::string file, std::vector<Write> writes) override;
   kj::Promise<std::vector<Contents>> read(std::vector<Read> reads) override;
 
-  bool hangs() const;  // a job has not ended for a second
+  bool hangs() const;  // Returns whether some job has been unfinished for a second.
 
  private:
   struct Threads;

@@ -13,19 +13,21 @@
 
 namespace dfs {
 
-inline constexpr char kTrimCache[] = "--trim-cache";    // the first argument of dfs-mount
-inline constexpr char kTrimCaches[] = "--trim-caches";  // likewise
+inline constexpr char kTrimCache[] = "--trim-cache";    // A first argument of dfs-mount.
+inline constexpr char kTrimCaches[] = "--trim-caches";  // Another first argument.
 inline constexpr char kCacheDirectoryPrefix[] = "dfs-cache-";
 
 void trimCache(const std::string& directory);
 // Removes the least recently used segments until the disk has its free share. Failures are ignored.
 
 void startCacheTrimmer(const std::string& directory);
-// Does nothing if one runs already. It runs this program, which must be dfs-mount. Throws if that fails.
+// Starts a trimmer unless one is running. It executes this program, which must be dfs-mount, and
+// throws if that fails.
 
-int runCacheTrimmer(const std::string& directory);  // in that process; returns its exit code
+int runCacheTrimmer(const std::string& directory);
+// The main function of the trimmer's process. Returns its exit code.
 
 [[noreturn]] void trimCachesIn(const std::string& parent);
-// Watches each cache in that directory, and each link to one.
+// Trims each cache in that directory, and each cache to which a link there leads, for ever.
 
 }  // namespace dfs

@@ -1,6 +1,6 @@
 #pragma once
-// The worker's side of `-o recover`: it leaves with the supervisor what a successor needs, and in
-// that successor turns it into a MountState (U5, U6).
+// The worker's side of `-o recover`. It gives the supervisor what a successor needs, and in that
+// successor turns it into a MountState (U5, U6).
 //
 // Thread: the loop's. Owner: Mount; it outlives the Vfs and the channel.
 
@@ -25,33 +25,34 @@ class CrashRecovery {
 
   void arm(const MountOptions& options, const FuseChannel& channel, InodeId root, int guardPage,
            int storeSources, const Libraries& libraries);
-  // From now on a crash is recovered from this process's records, and no longer from its
-  // predecessor's. REQUIRES: no request but INIT is answered, and no saved session is continued yet.
-  void disarm();  // the mount ends
+  // After this call a crash is recovered from this process's records instead of its predecessor's.
+  // REQUIRES: no request but INIT has been answered, and no saved session has been continued yet.
+  void disarm();  // Call this when the mount ends.
 
-  // One at a time, in this order.
+  // Call the next two one at a time, in this order.
   Task<void> serveBesideCrashed(FuseChannel& channel, CallerStatus& callers);
-  // Until the last thread of the crashed process has ended (U9). The arguments outlive it.
+  // Refuses the requests by which killed threads could change anything, until the last thread of
+  // the crashed process has ended (U9). The arguments must outlive the task.
   Task<void> supervisorEnded();
 
  private:
   bool hasNotice(int withinMs) const;
-  Task<bool> nextNotice();  // false: the supervisor has closed the socket
+  Task<bool> nextNotice();  // Yields false if the supervisor has closed the socket.
 
   kj::AutoCloseFd supervisor_;
   kj::UnixEventPort::FdObserver observer_;
   RecoveryTable table_;
   RequestLog requests_{table_.journal()};
-  kj::AutoCloseFd threadStat_, abort_, guardPage_;  // while it is armed
+  kj::AutoCloseFd threadStat_, abort_, guardPage_;  // Open while recovery is armed.
 };
 
 struct CrashedMount {
   explicit CrashedMount(WorkerRestart restart);
-  // Throws if its records are damaged.
+  // Throws if the crashed process's records are damaged.
 
   kj::Own<InheritedState> state;
 };
 
-void requireConnected(int device);  // throws if it was unmounted
+void requireConnected(int device);  // Throws if the file system has been unmounted.
 
 }  // namespace dfs

@@ -1,11 +1,13 @@
 #pragma once
-// The socket at which ordinary users ask a mount of root's for a deputy (tools/files/deputy.h).
+// The socket at which ordinary users ask root's mount for a *deputy*: a helper process that runs
+// their `dfs` command (tools/files/deputy.h).
 //
 // Thread: one of its own, so that no user holds up the loop. Owner: the Mount.
 // Invariants:
 //   1. Nothing that a user sends is read in this process.
-//   2. Deputies are bounded in number, and most slots are reserved for users who have none.
-//   3. They end with this process, which does not wait for them.
+//   2. The number of helper processes is bounded, and most slots are reserved for users who have
+//      none.
+//   3. The helper processes end with this process, which does not wait for them.
 
 #include "common/host/mount_note.h"
 #include "fuse-client/process/succession.h"
@@ -20,19 +22,21 @@
 namespace dfs {
 
 std::string accountOf(uid_t uid, std::istream& subordinateIds);
-// Who is charged for that uid's deputies: the owner of its range in subuid(5), else the uid itself.
+// Returns the account that is charged for the uid's helper processes: the owner of its range in
+// subuid(5), or else the uid itself.
 
 class Deputies {
  public:
   Deputies(uint64_t device, uint64_t rootInode);
-  // Throws if it cannot listen. REQUIRES: the note is written; the socket is removed with it.
+  // Throws if it cannot listen.
+  // REQUIRES: the mount's note has been written. The socket is removed together with that note.
   Deputies(uint64_t device, uint64_t rootInode, schema::MountState::Reader saved);
   ~Deputies() noexcept(false) { stop(); }
 
   // New users wait until start(), and again after stop().
   void start();
   void stop();
-  void save(OutgoingState& to) const;  // REQUIRES: it is stopped
+  void save(OutgoingState& to) const;  // REQUIRES: it is stopped.
 
  private:
   void serve();
@@ -41,8 +45,8 @@ class Deputies {
 
   const std::string device_, rootInode_;
   kj::AutoCloseFd listener_;
-  kj::AutoCloseFd stopping_;              // an eventfd
-  std::map<pid_t, std::string> running_;  // with their accounts
+  kj::AutoCloseFd stopping_;              // An eventfd.
+  std::map<pid_t, std::string> running_;  // The helper processes and their accounts.
   kj::Own<kj::Thread> thread_;
 };
 

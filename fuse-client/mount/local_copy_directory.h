@@ -1,7 +1,8 @@
 #pragma once
-// LocalCopies in the directory `recovered` of this user's state directory.
+// Implements LocalCopies in the directory `recovered` of this user's state directory.
 //
-// Thread: the loop's; the disk is used on a thread of its own, which the first copy starts. Owner: Mount; it outlives the files.
+// Thread: the loop's. The disk is used on a thread of its own, which the first copy starts.
+// Owner: Mount; it outlives the files.
 
 #include "common/async/worker_pool.h"
 #include "fuse-client/vfs/local_copies.h"

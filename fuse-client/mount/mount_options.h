@@ -12,12 +12,12 @@
 namespace dfs {
 
 struct MountOptions {
-  std::string mountpoint;  // absolute
+  std::string mountpoint;  // An absolute path.
   std::vector<std::string> nameservers;
-  std::string source = "dfs";            // as the table of mounts shows it
-  std::string subdir;                    // where it begins in the cluster; empty: at its root
-  std::vector<std::string> fuseOptions;  // for libfuse and the kernel
-  std::vector<std::string> words;        // of -o, that cannot be changed while it is mounted
+  std::string source = "dfs";  // The source that the mount table shows.
+  std::string subdir;          // The cluster's directory that is mounted, or empty for its root.
+  std::vector<std::string> fuseOptions;  // For libfuse and the kernel.
+  std::vector<std::string> words;        // The -o options that cannot change while it is mounted.
   AccessTimes accessTimes = AccessTimes::RELATIME;
   bool accessTimesOfDirectories = true;
   schema::Names names = schema::Names::AS_THE_CLUSTER;
@@ -26,25 +26,25 @@ struct MountOptions {
   bool parallelDirectWrites = false;
   bool allowOther = false;
   uint64_t softTimeoutMs = 0;
-  std::string http;  // status pages; none if empty
+  std::string http;  // The address of the status pages, or empty for none.
   uint64_t memoryBytes = kMountMemory;
-  uint64_t attachMsMax = 30'000;     // how long a cluster may take to answer before mounting fails
-  std::string snapName = kSnapName;  // empty: history is not shown
+  uint64_t attachMsMax = 30'000;  // How long the cluster may take to answer before mounting fails.
+  std::string snapName = kSnapName;  // If this is empty, history is not shown.
   std::string zone;
-  std::string cacheDirectory;  // absolute; empty: there is no disk cache
+  std::string cacheDirectory;  // An absolute path, or empty for no disk cache.
   uint64_t cacheBytes = kDiskCacheBytes;
-  bool findsWatches = false;                   // `notify`
-  std::vector<std::string> notifyDirectories;  // `notify=DIR`, from the mount's root
+  bool findsWatches = false;                   // The option `notify`.
+  std::vector<std::string> notifyDirectories;  // The paths of `notify=DIR`, from the mount's root.
 
   // What main() has set up, for the program that takes over.
   LogOptions log;
   std::string embeddedData;
-  int embeddedLock = -1;  // EmbeddedCluster::user
-  int supervisor = -1;    // the socket of forkWorker()
-  int inheritedJournal = -1;  // the JournalMemory of a crashed predecessor
+  int embeddedLock = -1;      // The descriptor EmbeddedCluster::user.
+  int supervisor = -1;        // The socket from forkWorker().
+  int inheritedJournal = -1;  // The JournalMemory of a crashed predecessor.
 
   bool notifies() const { return findsWatches || !notifyDirectories.empty(); }
-  uint32_t maxRead() const;  // of fuseOptions; 0: none
+  uint32_t maxRead() const;  // Returns `max_read` from `fuseOptions`, or 0 if it is not set.
 };
 
 void toWire(const MountOptions& options, schema::MountState::Options::Builder to);

@@ -1,5 +1,6 @@
 #pragma once
-// What a mount says over HTTP: /status with the numbers of `dfs stats`, and the same for Prometheus in /metrics.
+// A mount's HTTP pages: /status has the numbers of `dfs stats`, and /metrics has the same for
+// Prometheus.
 //
 // Thread: the loop's. Owner: serveMount().
 

@@ -1,5 +1,5 @@
 #pragma once
-// The socket at which `dfs remount` asks, beside the mount's note (common/host/mount_note.h has the
+// Listens for `dfs remount` on a socket beside the mount's note (common/host/mount_note.h has the
 // protocol). It serves root and the mount's owner, one request at a time.
 //
 // Thread: the loop's. Owner: Mount. Its destruction cancels a remount.
@@ -17,7 +17,8 @@ namespace dfs {
 class RemountListener {
  public:
   using Remount = kj::Function<kj::Promise<void>(std::string program, int requester)>;
-  // Ends only by throwing the reason why this program stays.
+  // A successful remount never returns. So the promise ends only by throwing the reason why this
+  // program keeps running.
 
   RemountListener(kj::AsyncIoContext& io, kj::AutoCloseFd socket, Remount remount);
   KJ_DISALLOW_COPY(RemountListener);

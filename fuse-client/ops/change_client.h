@@ -1,5 +1,5 @@
 #pragma once
-// The change feed, as calls to the name server.
+// Implements ChangeFeed by calls to the name server.
 //
 // Thread: the loop's. Owner: Client.
 

@@ -1,5 +1,6 @@
 #pragma once
-// Lists directories, from the cache where possible. Cookies are the name server's and are stable (N4); `.` is 1 and `..` is 2.
+// Lists directories, from the cache where possible. Cookies are the name server's and are
+// stable (N4); `.` is 1 and `..` is 2.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -28,7 +29,7 @@ class Directories {
   bool isOpen(DirHandle handle) const { return handles_.contains(handle); }
   void close(DirHandle handle);
   kj::Promise<Outcome<std::vector<Listing>>> read(InodeId ino, uint64_t cookie, uint32_t entriesMax,
-                                                  bool attrs);  // as Vfs::readdir
+                                                  bool attrs);  // See Vfs::readdir().
 
   void save(schema::ClientState::Builder to) const;
   void restore(schema::ClientState::Reader from);
@@ -38,7 +39,7 @@ class Directories {
   using Which = PendingIo::Which;
 
   DirHandle add(DirHandle handle);
-  bool isKnownToBeLarge(InodeId ino);  // its names fill a whole reply
+  bool isKnownToBeLarge(InodeId ino);  // Returns whether the directory's names fill a whole reply.
   kj::Maybe<std::vector<Listing>> cached(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                          bool attrs);
   Task<Outcome<std::vector<Listing>>> readPage(InodeId ino, uint64_t cookie, uint32_t entriesMax,
@@ -47,7 +48,7 @@ class Directories {
   void noteAttributesAsked(InodeId ino, uint64_t upTo);
   Task<std::vector<Listing>> deliver(InodeId ino, DirectoryLeases::Page page, uint32_t dots,
                                      uint32_t entriesMax, uint64_t asked);
-  // The first entries of a reply. asked: FileTable::ticket() before the request.
+  // Yields the first entries of a reply. `asked` is FileTable::ticket() from before the request.
 
   KernelCache& kernel_;
   MetadataCache& cache_;
@@ -60,7 +61,9 @@ class Directories {
   InodeRefs& refs_;
 
   std::set<DirHandle> handles_;
-  std::map<InodeId, uint64_t> attributesAskedTo_;  // the cookie, in a directory's latest listing
+  std::map<InodeId, uint64_t> attributesAskedTo_;
+  // For each directory, the cookie up to which its latest listing has asked for attributes.
+
   Recorder recorder_;
 };
 

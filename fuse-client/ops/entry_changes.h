@@ -8,7 +8,9 @@
 
 namespace dfs {
 
-void advancePast(ClusterClock& clock, const Applied& applied);  // the directory's new ctime
-void noteLinks(FileTable& files, const Applied& applied);       // the inode's new link count
+void advancePast(ClusterClock& clock, const Applied& applied);
+// Advances the clock past the directory's new ctime.
+
+void noteLinks(FileTable& files, const Applied& applied);  // Records the inode's new link count.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// open(2) with O_CREAT: creates a file and opens it under the lease that comes with the reply.
+// Implements open(2) with O_CREAT. It creates a file and opens it under the lease that comes with
+// the reply.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -26,7 +27,7 @@ class FileCreator {
 
   using Created = Vfs::Created;
   kj::Promise<Outcome<Created>> create(InodeId parent, std::string name, uint32_t mode, int flags,
-                                       Caller caller);  // as Vfs::create
+                                       Caller caller);  // See Vfs::create().
 
   void save(schema::ClientState::Builder to) const;
   void restore(schema::ClientState::Reader from);
@@ -48,8 +49,8 @@ class FileCreator {
   OpenFiles& openFiles_;
   Lookups& lookups_;
 
-  std::map<int32_t, std::pair<InodeId, std::string>>
-      lostCreates_;  // by thread: another mount had that name first (G8)
+  std::map<int32_t, std::pair<InodeId, std::string>> lostCreates_;
+  // For each thread, the name that it has failed to create because another mount was first (G8).
 };
 
 }  // namespace dfs

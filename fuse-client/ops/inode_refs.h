@@ -1,8 +1,10 @@
 #pragma once
-// The kernel's references to inodes, and the pins by which the name server keeps a removed inode while it is in use (G4).
+// Tracks the kernel's references to inodes, and the pins by which the name server keeps a removed
+// inode while it is in use (G4).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: an inode is counted before anything waits between a reply that names it and the answer to the kernel.
+// Invariant: when a server's reply names an inode for the kernel, the inode's lookup is counted
+// before any wait.
 
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
@@ -21,7 +23,7 @@ class InodeRefs {
   KJ_DISALLOW_COPY(InodeRefs);
 
   class Counted {
-    // One lookup. It is taken back unless keep() says that the kernel gets it.
+    // Counts one lookup. The destructor undoes that, unless keep() says that the kernel gets it.
    public:
     Counted(InodeRefs& refs, const Attr& attr);
     ~Counted() noexcept(false) {
@@ -37,12 +39,15 @@ class InodeRefs {
   };
   void forget(InodeId ino, uint64_t lookups);
 
-  InodeId root() const { return root_; }  // as Vfs::root
+  InodeId root() const { return root_; }  // See Vfs::root().
   void setRoot(InodeId root) { root_ = root; }
 
   std::vector<InodeId> stillUsed(const std::vector<InodeId>& inos);
-  // Of these removed inodes. Those in use are pinned from now on; the unpublished writes of the others are discarded.
-  void releasePins();  // of inodes that the kernel does not know, for which no FORGET will come
+  // Returns those of the removed inodes that are still in use, and pins them. The uncommitted
+  // writes of the others are discarded.
+  void releasePins();
+  // Unpins the inodes that the kernel does not know, for which no FORGET will come.
+
   void sessionEnded();
 
  private:

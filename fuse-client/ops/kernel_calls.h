@@ -20,7 +20,7 @@ class KernelCalls {
   Task<Outcome<uint32_t>> write(FileHandle handle, uint64_t offset, uint64_t bytes, WriteHow how,
                                 Work<uint32_t> work);
   Task<Outcome<uint64_t>> extend(FileHandle handle, uint64_t offset, Work<uint64_t> work);
-  // The work returns how many bytes from `offset` on the file now has at least.
+  // `work` returns a byte count n, such that the file then has at least `offset` + n bytes.
   Task<Outcome<Attr>> setAttributes(InodeId ino, int32_t tid, Work<Attr> work);
 
  private:

@@ -1,5 +1,6 @@
 #pragma once
-// The client's part in the events of `-o notify`: what the kernel has cached, and attributes for requests that change nothing.
+// The client's part in the events of `-o notify`. It tells what the kernel has cached, and supplies
+// attributes for requests that change nothing.
 //
 // Thread: the loop's. Owner: Client.
 

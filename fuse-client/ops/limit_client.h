@@ -1,5 +1,5 @@
 #pragma once
-// Listing and changing load limits, as calls to the name server.
+// Lists and changes load limits by calls to the name server.
 //
 // Thread: the loop's. Owner: Client.
 

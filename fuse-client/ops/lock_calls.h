@@ -1,7 +1,8 @@
 #pragma once
-// File locks through a handle. Taking one also invalidates the kernel's stale pages of the file (V6).
+// Takes and tests file locks through a handle. Taking a lock also invalidates the kernel's stale
+// pages of the file (V6).
 //
-// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
+// Thread: the loop's. Owner: Client. Its calls work like the Vfs's calls of the same names.
 
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
@@ -26,7 +27,7 @@ class LockCalls {
 
  private:
   Task<Errno> lockedPages(kj::Own<File> file, kj::Promise<Errno> locked, bool wasUndisturbed);
-  Task<bool> hasOldPages(kj::Own<File> file);  // true also if that cannot be found out
+  Task<bool> hasOldPages(kj::Own<File> file);  // Also yields true if that cannot be determined.
 
   Clock& clock_;
   const SoftTimeout soft_;

@@ -1,7 +1,7 @@
 #pragma once
 // Resolves names and symbolic links, from the cache where possible.
 //
-// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
+// Thread: the loop's. Owner: Client. Its calls work like the Vfs's calls of the same names.
 
 #include "fuse-client/attr/attributes.h"
 #include "fuse-client/file/file_table.h"
@@ -25,7 +25,7 @@ class Lookups {
   KJ_DISALLOW_COPY(Lookups);
 
   kj::Promise<Outcome<Attr>> lookup(InodeId parent, std::string name, bool saved = false);
-  Task<Outcome<bool>> isNameOf(EntryName name, InodeId ino);  // counts no lookup
+  Task<Outcome<bool>> isNameOf(EntryName name, InodeId ino);  // Counts no lookup.
   Task<Outcome<std::string>> readlink(InodeId ino);
 
  private:
@@ -33,7 +33,7 @@ class Lookups {
     Errno err = Errno::OK;
     Attr attr;
     DataVersion version;
-    bool isHeld = false;  // by another session: attr is what that published last
+    bool isHeld = false;  // Another session holds the lease, so `attr` is what it last committed.
   };
   kj::Maybe<Found> cached(InodeId parent, const std::string& name);
   Task<Found> fetch(InodeId parent, std::string name, bool saved);

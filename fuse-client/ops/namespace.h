@@ -1,7 +1,7 @@
 #pragma once
 // Changes to the directory tree: mknod, mkdir, symlink, link, unlink and rmdir.
 //
-// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
+// Thread: the loop's. Owner: Client. Its calls work like the Vfs's calls of the same names.
 // Invariant: a file's writes are durable before it gets another name (O3).
 
 #include "fuse-client/attr/attributes.h"
@@ -30,7 +30,7 @@ class Namespace {
                                      Caller caller);
   kj::Promise<Outcome<Attr>> link(InodeId ino, InodeId parent, std::string name, Caller caller);
   kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller,
-                            Precondition precondition);  // unlink, rmdir
+                            Precondition precondition);  // Implements unlink and rmdir.
 
  private:
   Task<Outcome<Attr>> addEntry(Caller caller, Mutations::Fill fill);

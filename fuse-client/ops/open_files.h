@@ -1,7 +1,7 @@
 #pragma once
 // Opens and closes file handles, and resolves them for ReadCalls, WriteCalls and LockCalls.
 //
-// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
+// Thread: the loop's. Owner: Client. Its calls work like the Vfs's calls of the same names.
 
 #include "fuse-client/attr/attribute_setter.h"
 #include "fuse-client/attr/attributes.h"
@@ -19,11 +19,11 @@ struct ResolvedHandle {
   // The state of an open handle. Valid until the next wait.
   FileHandle number;
   File& file;
-  int flags;             // of open(2)
-  bool direct;           // Vfs::Opened::direct
-  bool outlivedSession;  // the session in which it was opened has ended
-  bool lostLocks;        // with a session (S3), or they were broken (G16)
-  uint64_t lockEra;      // of the locks held through it; 0: none
+  int flags;             // The flags of open(2).
+  bool direct;           // See Vfs::Opened::direct.
+  bool outlivedSession;  // The session in which the handle was opened has ended.
+  bool lostLocks;        // Its locks ended with a session (S3), or were broken (G16).
+  uint64_t lockEra;  // The session generation of the locks held through it, or 0 if there are none.
 };
 
 class OpenFiles {
@@ -39,13 +39,20 @@ class OpenFiles {
   kj::Promise<Errno> release(FileHandle handle);
   Task<Errno> flush(FileHandle handle, uint64_t lockOwner);
 
-  Outcome<ResolvedHandle> resolve(FileHandle handle);  // INVAL: it is not open
-  bool mapperLostLocks(FileHandle handle);             // one of FileTable::mappersWith() (S3)
+  Outcome<ResolvedHandle> resolve(FileHandle handle);
+  // Fails with INVAL if the handle is not open.
+
+  bool mapperLostLocks(FileHandle handle);
+  // Returns whether any handle in FileTable::mappersWith() has lost locks (S3).
+
   template <typename T> kj::Promise<T> underLocks(FileHandle handle, kj::Promise<T> call) {
-    // If a lock of that handle is broken, it passes on only after this call (G16).
+    // If a lock of that handle is broken, it passes to another owner only after `call` has
+    // ended (G16).
     return call.attach(locks_.holders().beginCall(handle));
   }
-  void noteRead(const ResolvedHandle& open);  // for the access time, unless it has O_NOATIME
+  void noteRead(const ResolvedHandle& open);
+  // Updates the access time, unless the handle has O_NOATIME.
+
   void noteWritten(File& file) { reporter_.written(file); }
 
  private:

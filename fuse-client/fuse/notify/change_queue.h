@@ -1,5 +1,6 @@
 #pragma once
-// The changes that wait for their echo, and whether they come so fast that echoing would slow their writer (I9).
+// Queues the changes that wait for their echo, and detects a *storm*: changes that come so fast
+// that echoing them would slow their writer (I9).
 //
 // Thread: the loop's. Owner: Notifier. Times are the Notifier's.
 
@@ -21,12 +22,15 @@ class ChangeQueue {
   bool isFull() const { return bytes_ >= kBytesMax; }
   const Entry& front() const { return entries_.front(); }
   void push(Entry entry, kj::TimePoint now);
-  void countUnwatched(kj::TimePoint now) { arrivals_.add(now); }  // it prolongs a storm
+  void countUnwatched(kj::TimePoint now) { arrivals_.add(now); }
+  // Counts a change that no watch wants, but which prolongs a storm.
+
   void pop();
-  void dropAfter(ChangePosition position);  // they will be read again
+  void dropAfter(ChangePosition position);  // Drops the later changes, which will be read again.
 
   bool isStorm(kj::TimePoint now);
-  // False once the storm has lasted two minutes or filled the queue, until it ends.
+  // Returns false for the rest of a storm once it has lasted two minutes, and while the queue is
+  // full.
 
   static constexpr size_t kBytesMax = 96U << 20;
 
@@ -36,8 +40,9 @@ class ChangeQueue {
   std::deque<Entry> entries_;
   size_t bytes_ = 0;
   BurstMeter arrivals_;
-  BurstMeter removals_{32,
-                       200 * kj::MILLISECONDS};  // echoes would keep `rm -r` below the other rate
+  BurstMeter removals_{32, 200 * kj::MILLISECONDS};
+  // Removals have a lower threshold, because echoes would keep `rm -r` below that of `arrivals_`.
+
   std::optional<kj::TimePoint> stormBegan_;
 };
 

@@ -1,12 +1,16 @@
 #pragma once
-// Answers the requests that the echo thread causes (I7, I8). None of them reaches the cluster as a change.
+// Answers the requests that the echo thread causes (I7, I8). None of them reaches the cluster as a
+// change.
 //
 // Thread: the loop's. Owner: Notifier.
 // Invariants:
-//   1. No reply has a timeout, so every other program asks again and gets the truth.
-//   2. A lookup contradicts what the kernel has under a name only if that is known to be outdated, and no program was told the name since.
-//   3. Real inodes get their true attributes, except that a removed one keeps a link until its removal is echoed.
-//   4. A request that waits for a server fails after a short time, because its thread may hold a lock.
+//   1. No reply has a timeout, so every other program asks again and gets the true state.
+//   2. A lookup contradicts the kernel's entry for a name only if that entry is known to be
+//      outdated, and no program has been told the name since.
+//   3. Real inodes get their true attributes, except that a removed inode keeps a link until its
+//      removal is echoed.
+//   4. A request that waits for a server fails after a short time, because its thread may hold a
+//      lock.
 
 #include "fuse-client/fuse/notify/echo_call.h"
 #include "fuse-client/fuse/ops.h"
@@ -23,21 +27,23 @@ class EchoReplies {
   KJ_DISALLOW_COPY(EchoReplies);
 
   // --- the owner's side
-  void guardName(
-      uint64_t parent,
-      const std::string& name);  // before it finds out whether the kernel's entry is outdated
+  void guardName(uint64_t parent, const std::string& name);
+  // Starts to track whether a program is told this name (invariant 2). Call this before checking
+  // whether the kernel's entry is outdated.
+
   void endGuards();
-  void postpone() { isPostponed_ = true; }           // the echo should be repeated later
-  bool isPostponed() const { return isPostponed_; }  // since endGuards()
-  bool nameTold(uint64_t parent, const std::string& name, InodeId ino);  // as in EdgeObserver
+  void postpone() { isPostponed_ = true; }           // Asks for the echo to be repeated later.
+  bool isPostponed() const { return isPostponed_; }  // endGuards() resets this.
+  bool nameTold(uint64_t parent, const std::string& name, InodeId ino);
+  // See EdgeObserver::nameTold().
 
   struct Verdict {
-    bool wasAsked = false;   // a request has come from the thread
-    bool isRefused = false;  // a name has come into use, or its inode is gone
-    bool isLate = false;     // a server did not answer in time, or a mirror is being updated
+    bool wasAsked = false;   // A request has come from the echo thread.
+    bool isRefused = false;  // A name has come into use, or its inode is gone.
+    bool isLate = false;     // A server did not answer in time, or a mirror is being updated.
   };
   void begin(EchoCall call, kj::Duration patience);
-  Verdict end();  // from now on every request fails
+  Verdict end();  // Ends the call. Every later request fails.
 
   // --- requests
   void lookup(fuse_req_t req, uint64_t parent, const std::string& name);
@@ -70,9 +76,13 @@ class EchoReplies {
   kj::Duration patience_ = 0 * kj::SECONDS;
   Verdict verdict_;
   bool isPostponed_ = false;
-  std::set<Place> answered_;                // in this call
-  std::map<EntryName, bool> guarded_;       // true: a program was told it meanwhile
-  std::map<InodeId, EntryName> movedFrom_;  // of real inodes that an echo has moved
+  std::set<Place> answered_;  // The names whose lookups were answered during this call.
+  std::map<EntryName, bool> guarded_;
+  // True if a program has been told the name since guardName().
+
+  std::map<InodeId, EntryName> movedFrom_;
+  // The old names of the real inodes that an echo has moved.
+
   size_t pruneMovedAt_ = 1024;
   uint64_t ghosts_ = 0;
   kj::Promise<void> answering_ = nullptr;

@@ -1,7 +1,8 @@
 #pragma once
-// Turns one change of another mount into the system calls that raise its events here, or weaker ones where these are not safe (I7 to I9).
+// Turns one change by another mount into the system calls that raise its inotify events here. Where
+// these calls are not safe, it raises weaker events (I7 to I9).
 //
-// Thread: the loop's. Owner: Notifier; the arguments outlive it. One echo at a time.
+// Thread: the loop's. Owner: Notifier; the arguments outlive it. Only one echo runs at a time.
 
 #include "fuse-client/fuse/notify/echo_paths.h"
 #include "fuse-client/fuse/notify/watch_table.h"
@@ -15,20 +16,21 @@ class Echoer {
   KJ_DISALLOW_COPY(Echoer);
 
   Task<bool> echo(Change change, ChangeStamp stamp, kj::Duration patience);
-  // False: a server did not answer one of its requests within `patience`, and it should be repeated.
+  // Yields false if the echo should be repeated, because a server did not answer one of its
+  // requests within the timeout `patience`, or because it was postponed.
 
  private:
   using Kind = EchoCall::Kind;
   using Subject = Change::Subject;
   struct Side {
     // One end of a move.
-    uint64_t directory = 0;  // its node; 0: the kernel does not know it
+    uint64_t directory = 0;  // The directory's node, or 0 if the kernel does not know it.
     bool isWatched = false;
     std::optional<EchoPath> path;
   };
 
   Task<bool> isRecognized();
-  Task<int> call(EchoCall call);  // 0 or an errno
+  Task<int> call(EchoCall call);  // Yields 0 or an errno.
   Task<int> run(EchoCall call);
   std::vector<uint64_t> watching(InodeId ino, uint32_t bits) const;
 
@@ -37,7 +39,9 @@ class Echoer {
   Task<void> echoUse(Change change, Kind kind, uint32_t bit);
   Task<void> echoMove(Change change);
   Task<Side> sideOf(Change::Place place, Subject subject, uint32_t bit, bool isNeeded);
-  Task<void> spareDirectory(Side& side, Subject subject);  // whose other end has no path
+  Task<void> spareDirectory(Side& side, Subject subject);
+  // For a move whose other end has no path, keeps a real directory that is still in the mount from
+  // moving into the hidden directory.
 
   Task<bool> changeGhost(Kind kind, uint64_t directory, Change::Place place, Subject subject);
   Task<void> touchName(uint64_t directory, std::string name, Kind kind);
@@ -55,7 +59,7 @@ class Echoer {
   bool isRecognized_ = false;
   std::set<int> loggedFailures_;
 
-  // Of the echo in progress.
+  // The state of the echo in progress.
   ChangeStamp stamp_;
   kj::Duration patience_ = 0 * kj::SECONDS;
   bool isLate_ = false;

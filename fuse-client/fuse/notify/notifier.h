@@ -1,5 +1,6 @@
 #pragma once
-// `-o notify`: finds the mount's inotify watches, follows the change feed for them, and has each change echoed (I6 to I9).
+// Implements `-o notify`. It finds the mount's inotify watches, follows the change feed for them,
+// and has each change echoed (I6 to I9).
 //
 // Thread: the loop's. Owner: Mount; the arguments outlive it.
 // Invariant: its saved cursor is never past a change that waits for its echo.
@@ -11,24 +12,24 @@ namespace dfs {
 
 struct NotifyOptions {
   bool findsWatches = false;
-  std::vector<std::string>
-      directories;  // from the mount's root; whatever the kernel knows of them counts as watched
+  std::vector<std::string> directories;
+  // Paths from the mount's root. Whatever the kernel knows of these trees counts as watched.
 };
 
 class Notifier final : public EdgeObserver {
  public:
   Notifier(Clock& clock, Vfs& vfs, FuseOps& ops, KernelCaches& caches, const MountLine& mount,
            int device, NotifyOptions options);
-  ~Notifier() noexcept(false);  // REQUIRES: idle() after end()
+  ~Notifier() noexcept(false);  // REQUIRES: end() was called, and idle().
   KJ_DISALLOW_COPY(Notifier);
 
-  static const fuse_lowlevel_ops& table();  // in place of FuseOps::table()
+  static const fuse_lowlevel_ops& table();  // Use this in place of FuseOps::table().
   EchoReplies& replies() { return replies_; }
 
   void restore(schema::FuseState::Notify::Reader from);
   void start(Recorder recorder);  // REQUIRES: the Vfs is attached
   void save(schema::FuseState::Notify::Builder to) const;
-  void end();  // starts nothing more. Requests must be served until idle()
+  void end();  // Starts no more work. Requests must still be served until idle().
 
   void attributesTold(uint64_t node) override;
   bool nameTold(uint64_t parent, const std::string& name, InodeId ino) override {
@@ -39,7 +40,8 @@ class Notifier final : public EdgeObserver {
   bool idle() override { return !isEchoing_ && thread_.idle() && scanThread_.idle(); }
 
  private:
-  kj::TimePoint now();  // unlike the timer's, it counts the machine's sleep
+  kj::TimePoint now();
+  // Unlike the timer, this counts the time for which the machine was suspended.
 
   Task<void> run();
   Task<void> follow();
@@ -68,11 +70,11 @@ class Notifier final : public EdgeObserver {
   Echoer echoer_;
   ChangeQueue queue_;
 
-  ChangeCursor cursor_;         // of the next read
-  Time readUpTo_;               // when the feed was last read to its end, by the cluster's clock
-  Time echoedUpTo_;             // likewise, with all of it echoed
-  ChangePosition lastGap_;      // where it ended
-  uint64_t subscriptions_ = 0;  // counts their changes
+  ChangeCursor cursor_;         // Where the next read of the feed starts.
+  Time readUpTo_;               // When the feed was last read to its end, by the cluster's clock.
+  Time echoedUpTo_;             // The last `readUpTo_` at which all changes had been echoed.
+  ChangePosition lastGap_;      // Where the last gap in the feed ended.
+  uint64_t subscriptions_ = 0;  // Counts the changes of the subscription.
   std::vector<SessionId> ownSessions_;
   kj::Duration scanCredit_ = 0 * kj::SECONDS;
   kj::Duration patience_;

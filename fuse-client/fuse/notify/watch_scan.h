@@ -1,7 +1,9 @@
 #pragma once
-// Finds the inotify watches on one mount, in /proc/PID/fdinfo of the processes that this one may inspect (I6).
+// Finds the inotify watches on one mount, in /proc/PID/fdinfo of the processes that this process
+// may inspect (I6).
 //
-// Thread: any but the loop's; it takes about 10 us for each descriptor of the machine, and sends no request.
+// Thread: any but the loop's. A scan takes about 10 us for each descriptor on the machine, and
+// causes no FUSE request.
 
 #include <cstdint>
 #include <string_view>
@@ -9,12 +11,12 @@
 
 namespace dfs {
 
-using WatchMasks =
-    std::unordered_map<uint64_t, uint32_t>;  // by FUSE node: the IN_ bits that any watch wants
+using WatchMasks = std::unordered_map<uint64_t, uint32_t>;
+// Maps each FUSE node to the IN_ bits that any of its watches wants.
 
 struct WatchScan {
   WatchMasks masks;
-  uint64_t cpuNs = 0;  // that it took
+  uint64_t cpuNs = 0;  // The CPU time that the scan took.
 };
 
 WatchScan scanWatches(uint32_t major, uint32_t minor);
