@@ -1,7 +1,8 @@
 #pragma once
 // A kj::TaskSet with its error handler.
 //
-// Thread: the loop's. Destroying it cancels its tasks, so it is declared after all that they use.
+// Thread: the loop's. Destroying the set cancels its tasks, so declare it after everything that the
+// tasks use.
 
 #include <kj/async.h>
 #include <kj/function.h>
@@ -19,7 +20,9 @@ struct TaskFailureHandler : kj::TaskSet::ErrorHandler {
 
 class BackgroundTasks final : private TaskFailureHandler, public kj::TaskSet {
  public:
-  explicit BackgroundTasks(const char* message);  // logs a failure as an error; a literal
+  explicit BackgroundTasks(const char* message);
+  // Logs each failure as an error with `message`, which must be a string literal.
+
   explicit BackgroundTasks(OnFailure handler);
 };
 

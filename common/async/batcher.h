@@ -1,9 +1,10 @@
 #pragma once
-// Batches the small requests of one turn of the loop into one call: a call is two writes, each with a wake-up at the other end,
-// which costs more than a few KiB of bytes.
+// Batches the small requests of one turn of the event loop into one call. A call takes two socket
+// writes, each of which wakes the other end, and that costs more than sending a few KiB.
 //
-// Thread: the loop's. Owner: the sender; nothing is sent after its end. Requests with the same `To` are sent and answered together, so it
-// must name all that a reply may have to wait for.
+// Thread: the loop's. Owner: the sender; nothing is sent after the batcher is destroyed. Requests
+// with the same `To` are sent and answered together, so `To` must identify everything that a reply
+// may have to wait for.
 
 #include "common/async/background_tasks.h"
 #include "common/async/task.h"
@@ -20,7 +21,8 @@ template <typename To, typename Request, typename Reply> class Batcher final {
  public:
   using SendOne = kj::Function<kj::Promise<Reply>(const To&, Request&)>;
   using SendMany = kj::Function<kj::Promise<std::vector<Reply>>(const To&, std::vector<Request*>)>;
-  // These send one request, or several in one call. They read the requests before they first wait.
+  // These send one request, or several in one call. They must read the requests before they first
+  // wait.
 
   Batcher(size_t bytesMax, SendOne sendOne, SendMany sendMany)
       : bytesMax_(bytesMax), sendOne_(kj::mv(sendOne)), sendMany_(kj::mv(sendMany)) {}
@@ -84,7 +86,8 @@ template <typename To, typename Request, typename Reply> class Batcher final {
   SendOne sendOne_;
   SendMany sendMany_;
   std::map<To, Batch> open_;
-  BackgroundTasks tasks_{"requests to a peer were not sent"};  // last: what runs uses the rest
+  BackgroundTasks tasks_{"requests to a peer were not sent"};
+  // It is declared last, because its tasks use the other members.
 };
 
 }  // namespace dfs

@@ -1,7 +1,7 @@
 #pragma once
 // Loops with a bounded number of steps in flight.
 //
-// Thread: the loop's. What a step refers to outlives the returned promise.
+// Thread: the loop's. Whatever a step refers to must outlive the returned promise.
 // Errors: an exception ends its lane, and is thrown once the other lanes have ended.
 
 #include "common/async/task.h"
@@ -11,7 +11,7 @@
 namespace dfs {
 
 kj::Promise<void> inLanes(size_t count, kj::FunctionParam<kj::Promise<void>()> lane);
-// Starts that many at once.
+// Starts `count` concurrent calls of `lane`, and resolves when all have ended.
 
 using IndexedStep = kj::Function<kj::Promise<void>(size_t index)>;
 Task<void> forEachIndex(size_t count, size_t lanes, IndexedStep step);

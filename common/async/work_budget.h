@@ -13,7 +13,8 @@ class WorkBudget {
   WorkBudget(kj::Timer& timer, size_t perSlice) : timer_(timer), perSlice_(perSlice) {}
 
   bool exhausts(size_t work) {
-    // After doing that work. The timer's time moves only when the loop has polled.
+    // Counts `work` as done, and returns whether the slice is used up. The timer's time moves only
+    // when the loop has polled, so a new time starts a new slice.
     if (sliceBegan_ != timer_.now()) spent_ = 0;
     sliceBegan_ = timer_.now();
     spent_ += work;

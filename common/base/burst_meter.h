@@ -1,5 +1,6 @@
 #pragma once
-// Tells whether something happens at a high rate, judged by the current period and the one before: by default 500 times a second.
+// Tells whether an event occurs at a high rate, which by default is 500 times a second. It judges
+// by the current period and the one before.
 //
 // Thread: any; a value.
 

@@ -1,7 +1,7 @@
 #pragma once
 // Tells for how long the wall clock has run without a jump, by comparing it with the boot clock.
 //
-// Thread: the loop's. Owner: whoever deletes by time; the clock outlives it.
+// Thread: the loop's. Owner: a component that deletes data by age; the clock outlives the watch.
 // A jump is noticed by the next call of steadyMs(), and counts from then.
 
 #include "common/base/env.h"
@@ -16,7 +16,7 @@ class ClockWatch {
   explicit ClockWatch(Clock& clock)
       : clock_(clock), sinceMs_(clock.bootMs()), offsetSec_(offsetSec()) {}
 
-  uint64_t steadyMs() {  // since the last jump, or else since construction
+  uint64_t steadyMs() {  // Returns the time since the last jump, or else since construction.
     auto offset = offsetSec();
     if (std::abs(offset - std::exchange(offsetSec_, offset)) > kJumpSec) {
       sinceMs_ = clock_.bootMs();

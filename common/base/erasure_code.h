@@ -16,7 +16,7 @@ namespace dfs {
 inline constexpr uint8_t kDataFragmentsMax = 8, kParityFragmentsMax = 3;
 
 struct ErasureCode {
-  uint8_t data = 0;  // 0: no code; the block has replicas
+  uint8_t data = 0;  // Zero means that there is no code, and the block has replicas.
   uint8_t parity = 0;
   auto operator<=>(const ErasureCode&) const = default;  // NOLINT(modernize-use-nullptr)
   explicit operator bool() const { return data != 0; }

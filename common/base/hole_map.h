@@ -1,10 +1,10 @@
 #pragma once
-// PERSISTED. The units of a block that take no space (Q8). It serves accounting only: it may be out
-// of date, so it never decides what a read returns.
+// PERSISTED. The units of a block that take no space (Q8). The map serves accounting only. It may
+// be out of date, so it never decides what a read returns.
 //
 // Thread: any; a value.
-// Encoding: up to 31 runs, each the first unit and the end as 16-bit little-endian numbers; or else a
-// bitmap of kBytesMax bytes. So a block without holes needs no bytes.
+// Encoding: up to 31 runs, each with its first unit and its end as 16-bit little-endian numbers, or
+// else a bitmap of kBytesMax bytes. So the map of a block without holes takes no bytes.
 
 #include "common/base/unit_set.h"
 
@@ -26,10 +26,11 @@ class HoleMap {
 
   bool empty() const { return encoded_.empty(); }
   UnitSet units() const;
-  HoleMap below(uint32_t end) const;  // the units that begin below that byte
+  HoleMap below(uint32_t end) const;  // Returns the holes that begin below the byte offset `end`.
   uint32_t allocated(uint32_t end) const;
-  // The bytes below `end` that count. At least one unit does: archivers take a file without blocks
-  // for one large hole, and a quota must bound the number of rows.
+  // Returns how many bytes below `end` count as allocated. At least one unit counts, because
+  // archivers take a file without blocks for one large hole, and because a quota must bound the
+  // number of block map entries.
 
  private:
   std::string encoded_;

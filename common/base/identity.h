@@ -1,5 +1,6 @@
 #pragma once
-// Who belongs to a secure cluster, and with which rights (docs/design/security.md). As in types.capnp.
+// The machines that belong to a secure cluster, and their rights (docs/design/security.md). The
+// structures correspond to those in types.capnp.
 //
 // Thread: any; values only.
 
@@ -11,11 +12,11 @@
 
 namespace dfs {
 
-using MachineId = Uuid;  // of its key (A1); zero: it has none
+using MachineId = Uuid;  // The fingerprint of the machine's key (A1), or zero if it has no key.
 using schema::Role;
 using schema::SecurityMode;
 
-inline constexpr size_t kMachinesMax = 8192;  // revoked ones included
+inline constexpr size_t kMachinesMax = 8192;  // This includes revoked machines.
 inline constexpr size_t kMachineNameBytesMax = 64;
 
 struct Restrictions {
@@ -42,11 +43,11 @@ struct Roster {
   std::map<MachineId, Machine> machines = {};
   std::string tokenHash = {};
 
-  Role roleOf(const MachineId& id) const;  // NONE: it is not listed
+  Role roleOf(const MachineId& id) const;  // Returns NONE if the machine is not listed.
   bool operator==(const Roster&) const = default;
 };
 
-std::string shortId(const MachineId& id);  // its first 8 characters
+std::string shortId(const MachineId& id);  // Returns the first 8 characters of the id.
 const char* roleText(Role role);
 const char* modeText(SecurityMode mode);
 

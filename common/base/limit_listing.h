@@ -12,11 +12,11 @@ namespace dfs {
 struct LimitListing {
   struct Entry {
     LoadLimit limit;
-    bool hasClients = true;  // false: it names a machine that has no session
+    bool hasClients = true;  // False if the limit names a machine that has no session.
   };
 
-  std::vector<Entry> entries;             // in force: users by uid, then machines by name
-  Time now;                               // the cluster's clock
+  std::vector<Entry> entries;  // The limits in force: users by uid, then machines by name.
+  Time now;                    // The time by the cluster's clock.
 };
 
 }  // namespace dfs

@@ -10,16 +10,18 @@
 
 namespace dfs {
 
-inline constexpr size_t kLoadLimitsMax = 256;  // every renewal's reply lists them
+inline constexpr size_t kLoadLimitsMax = 256;
+// The reply to every session renewal lists all limits.
+
 inline constexpr size_t kLimitedNameBytesMax = 255;
 inline constexpr uint64_t kLimitRateMax = uint64_t(1) << 50;
 
 struct LoadLimit {
-  // Of either a user or a machine.
+  // A limit applies to either a user or a machine.
   uint32_t uid = kUnknownUid;
-  std::string machine = {};  // its name in `dfs top`
-  LoadCounts perSec = {};    // 0: that rate is not limited
-  int64_t untilSec = 0;      // since 1970, by the cluster's clock; 0: for good
+  std::string machine = {};  // The machine's name in `dfs top`.
+  LoadCounts perSec = {};    // A rate of zero is not limited.
+  int64_t untilSec = 0;      // Unix time by the cluster's clock. Zero means no expiry.
 
   bool isValid() const;
   bool hasSubjectOf(const LoadLimit& other) const {
@@ -37,10 +39,13 @@ using LoadRates = std::array<double, 3>;  // per second, in the order of LoadCou
 LoadRates asRates(const LoadCounts& counts);
 
 using LoadShares = std::map<uint32_t, LoadRates>;
-// One client's part of each limit, or its use of that part: by uid, or kMachineShare.
+// One client's share of each limit, or its use of that share. The key is a uid or kMachineShare.
+
 inline constexpr uint32_t kMachineShare = kUnknownUid;
 
-LoadShares fromWire(schema::LoadShares::Reader shares);  // bounds their number and their rates
+LoadShares fromWire(schema::LoadShares::Reader shares);
+// Clamps the number of shares and their rates.
+
 void toWire(const LoadShares& shares, schema::LoadShares::Builder to);
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// Eviction in batches, for maps whose entries carry a stamp of their last use instead of a place in a list.
+// Eviction in batches, for maps whose entries carry a stamp of their last use instead of a place in
+// an LRU list.
 //
 // Thread: any.
 
@@ -12,7 +13,8 @@ namespace dfs {
 
 template <typename Map, typename StampOf>
 std::vector<typename Map::key_type> oldestKeys(const Map& map, size_t count, StampOf stampOf) {
-  // The oldest first. It reads the whole map, so `count` should be a fixed share of it.
+  // Returns the keys of the `count` oldest entries, oldest first. It reads the whole map, so
+  // `count` should be a fixed fraction of the map's size.
   std::vector<std::pair<uint64_t, typename Map::key_type>> all;
   all.reserve(map.size());
   for (auto& [key, value] : map) all.emplace_back(stampOf(value), key);

@@ -18,9 +18,10 @@ struct DataExtent {
 
 inline DataExtent nextDataExtent(kj::ArrayPtr<const kj::byte> filled, uint32_t from,
                                  uint32_t length, uint32_t holeBytesMin) {
-  // The first piece at or after `from`, a multiple of kUnitBytes; at most kReadBytesMax. `filled` has a bit for each unit that holds more
-  // than zeros. Holes shorter than holeBytesMin do not end a piece. The first and the last unit always count as data, so a copy starts
-  // at 0 and gets the full `length`.
+  // Returns the first extent of data at or after `from`, which must be a multiple of kUnitBytes.
+  // The extent has at most kReadBytesMax bytes. `filled` has a bit for each unit that is not all
+  // zeros. Holes shorter than holeBytesMin do not end an extent. The first and the last unit always
+  // count as data, so a copy starts at 0 and gets the full `length`.
   auto isData = [&](uint32_t at) {
     auto unit = at / kUnitBytes;
     return at == 0 || at + kUnitBytes >= length || unit / 8 >= filled.size() ||

@@ -38,7 +38,9 @@ UnitSet unitsCoveredBy(BlockSpan span);
 std::vector<UnitRun> runsOf(const UnitSet& units);  // ascending
 std::vector<uint32_t> unitsIn(const UnitSet& units);
 
-kj::Array<kj::byte> toBitmap(const UnitSet& units);       // kUnitsPerBlock bits, lowest first
-UnitSet fromBitmap(kj::ArrayPtr<const kj::byte> bitmap);  // of any length
+kj::Array<kj::byte> toBitmap(const UnitSet& units);
+// Returns kUnitsPerBlock bits, the lowest first.
+
+UnitSet fromBitmap(kj::ArrayPtr<const kj::byte> bitmap);  // Accepts a bitmap of any length.
 
 }  // namespace dfs

@@ -10,13 +10,13 @@
 namespace dfs {
 
 struct Usage {
-  uint64_t bytes = 0;   // allocated, as du(1) counts: one replica, without holes
-  uint64_t inodes = 0;  // files, directories and the rest; without the tree's own directory
+  uint64_t bytes = 0;   // Allocated bytes as du(1) counts them: one replica, without holes.
+  uint64_t inodes = 0;  // Inodes of all kinds, without the tree's own directory.
 
   bool operator==(const Usage&) const = default;
   bool isZero() const { return bytes == 0 && inodes == 0; }
   Usage operator+(const Usage& other) const { return {bytes + other.bytes, inodes + other.inodes}; }
-  Usage less(const Usage& other) const {  // not below zero
+  Usage less(const Usage& other) const {  // Subtracts, but not below zero.
     return {bytes - kj::min(bytes, other.bytes), inodes - kj::min(inodes, other.inodes)};
   }
   Usage atMost(const Usage& other) const {

@@ -16,16 +16,16 @@
 namespace dfs {
 
 struct BlockUpdate {
-  // Its shape, which is enough to reserve space for it.
+  // The first group of fields is the update's shape, which suffices to reserve space for it.
   BlockId block = {};
-  std::vector<BlockSpan> spans = {};  // of the data; ascending, disjoint, none empty
+  std::vector<BlockSpan> spans = {};  // Where the data goes: ascending, disjoint and not empty.
   uint32_t clearFrom = kBlockBytes;
   BlockId base = {};
   BlockSpan hole = {};
   BlockSpan allocate = {};
 
-  kj::ArrayPtr<const kj::byte> data = {};  // of all spans; at most kWriteBytesMax
-  uint32_t validEnd = 0;                   // only the head uses it
+  kj::ArrayPtr<const kj::byte> data = {};  // The bytes of all spans, at most kWriteBytesMax.
+  uint32_t validEnd = 0;                   // Only the chain's head uses this.
   bool sync = false;
   bool punch = false;
   bool background = false;
@@ -34,27 +34,31 @@ struct BlockUpdate {
     return {.spans = {{offset, static_cast<uint32_t>(data.size())}}, .data = data, .punch = punch};
   }
   uint32_t end() const { return std::max(spans.empty() ? 0 : spans.back().end(), allocate.end()); }
-  // The block is at least this long afterwards.
+  // Returns the length that the block has at least after the update.
+
   bool overwrites(uint32_t length) const {
     return !spans.empty() && spans[0].offset == 0 && spans[0].bytes >= length;
   }
   bool isPlain() const {
-    // Daemons of every release understand it.
+    // A plain update writes a single span. Daemons of every release understand it.
     return spans.size() == 1 && !hasBase() && hole.bytes == 0 && allocate.bytes == 0;
   }
   bool hasBase() const { return base != BlockId(); }
-  bool needsFinalFormat() const { return hasBase() || allocate.bytes != 0; }  // B9
-  Errno checkShape() const;                                                   // INVAL, TOO_LARGE
+  bool needsFinalFormat() const { return hasBase() || allocate.bytes != 0; }
+  // Returns whether the update needs a store format that rules out a rollback (B9).
+
+  Errno checkShape() const;  // Fails with INVAL or TOO_LARGE.
 };
 
-enum class UpdateFields { PLAIN, ALL };  // that count in an RPC; the others are ignored
+enum class UpdateFields { PLAIN, ALL };
+// Says which fields count in an RPC. The others are ignored.
 
 BlockUpdate shapeFromWire(schema::Update::Reader r, size_t dataBytes, UpdateFields fields);
-BlockUpdate fromWire(schema::Update::Reader r, UpdateFields fields);  // the data stays in `r`
-// Neither checks anything.
+BlockUpdate fromWire(schema::Update::Reader r, UpdateFields fields);
+// The result's data points into `r`. Neither of these two functions validates the update.
 
 void shapeToWire(const BlockUpdate& update, schema::Update::Builder b);
-// Unless the update is plain, it can be read without the data.
+// Unless the update is plain, the receiver can read its shape without having the data.
 
 enum class UpdateHop { TO_HEAD, TO_SUCCESSOR };
 

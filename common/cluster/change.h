@@ -13,16 +13,16 @@
 namespace dfs {
 
 struct ChangePosition {
-  uint64_t index = 0;                                       // of a log entry
-  uint32_t ordinal = 0;                                     // among its changes
+  uint64_t index = 0;    // The index of a log entry.
+  uint32_t ordinal = 0;  // The change's number within that entry.
   auto operator<=>(const ChangePosition&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct ChangeCursor {
   // Reading resumes with the first change at or after `position`.
-  uint32_t leap = 0;  // these three identify the history, as in Moment
+  uint32_t leap = 0;  // `leap`, `term` and `name` identify the history, as in Moment.
   uint64_t term = 0;
-  uint64_t name = 0;  // 0: there is no cursor
+  uint64_t name = 0;  // Zero means that the cursor is not set.
   ChangePosition position;
 
   bool isSet() const { return name != 0; }
@@ -32,25 +32,27 @@ struct ChangeCursor {
 
 struct Change {
   using Kind = schema::Change::Kind;
-  // CREATED    `place` is a new name. Detail EXISTING: of an inode that had another before.
-  // WRITTEN    its contents have changed.
-  // CLOSED     its last writer on some client has closed it, and all is committed. Detail UNCHANGED: nothing was written.
-  // MOVED      `from` became `place`, and replaced `other` if there is one.
-  // EXCHANGED  likewise, but `other` has moved to `from`.
-  // CHANGED    its attributes have.
-  // REMOVED    the name `place` is gone.
-  // RESCAN     anything at or below `place` may have changed.
+  // CREATED    `place` is a new name. With the detail EXISTING, the inode had another name before.
+  // WRITTEN    The subject's contents have changed.
+  // CLOSED     The file's last writer on some client has closed it, and everything is committed.
+  //            With the detail UNCHANGED, nothing was written.
+  // MOVED      `from` was renamed to `place`, and replaced `other` if that is set.
+  // EXCHANGED  The same as MOVED, but `other` has moved to `from`.
+  // CHANGED    The subject's attributes have changed.
+  // REMOVED    The name `place` is gone.
+  // RESCAN     Anything at or below `place` may have changed.
+
   using Detail = schema::Change::Detail;
 
   struct Subject {
     InodeId ino;
     schema::Kind type = schema::Kind::NONE;
-    bool isGone = false;  // it has lost its last name
+    bool isGone = false;  // The inode has lost its last name.
 
     bool isDirectory() const { return type == schema::Kind::DIRECTORY; }
   };
   struct Place {
-    InodeId directory;  // 0: it is hidden, or `name` is a path
+    InodeId directory;  // Zero if the place is hidden, or if `name` is a path.
     std::string name;
   };
 
@@ -58,8 +60,8 @@ struct Change {
   Detail detail = Detail::NONE;
   Subject subject = {}, other = {};
   Place place = {}, from = {};
-  ChangePosition next = {};  // from where to resume after it
-  uint64_t ageUs = 0;        // it happened at least so long before it was reported
+  ChangePosition next = {};  // The position from which to resume after this change.
+  uint64_t ageUs = 0;        // The change happened at least this long before it was reported.
 
   bool hasTwoPlaces() const { return kind == Kind::MOVED || kind == Kind::EXCHANGED; }
 };

@@ -12,14 +12,17 @@ namespace dfs {
 
 struct Enrollment {
   Errno err = Errno::OK;
-  // ACCESS: the invitation or the server was refused. TIMED_OUT: no leader answered. Otherwise as Security.enroll.
-  std::string why;  // says what to do
+  // `err` is ACCESS if the invitation or the server was refused, and TIMED_OUT if no leader
+  // answered. The other errors are those of Security.enroll.
+
+  std::string why;  // The error message, which also says what to do.
   MachineKeys keys = {};
   Restrictions restrictions = {};
 };
 
 Task<Enrollment> enroll(Env plain, Invitation invitation, std::string privateKey, std::string name,
                         uint64_t timeoutMs);
-// plain.network authenticates nobody (newRealNetwork()). The caller has saved the key, and saves the result.
+// `plain.network` must be a network without authentication (newRealNetwork()). The caller saves the
+// private key before the call, and the result after it.
 
 }  // namespace dfs

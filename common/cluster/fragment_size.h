@@ -1,5 +1,5 @@
 #pragma once
-// How a cold block of some length, which is not 0, is cut into chunks and fragments (Z2).
+// How a cold block is cut into chunks and fragments (Z2). The block's length must not be zero.
 //
 // Thread: any; pure. PERSISTED.
 

@@ -1,6 +1,6 @@
 #pragma once
-// The extended attribute of an unnamed file whose blocks the newest metadata backup may name (J7).
-// The leader frees such a file only after another backup. PERSISTED.
+// The extended attribute that marks a keeper: an unnamed file whose blocks the newest metadata
+// backup may reference (J7). The leader frees such a file only after another backup. PERSISTED.
 
 namespace dfs {
 

@@ -1,8 +1,10 @@
 #pragma once
-// A moment in the history of the replicated state, and the numbers that a leap of it reaches (N6).
+// A position in the history of the replicated state, and the id ranges of recovery generations
+// (N6). The code calls the position a Moment, and the recovery generation a leap.
 //
-// Every number that must never name two things (inodes, blocks, chains, nodes; versions and epochs; leases by their terms) has the leap
-// in its upper 7 bits: one that was given after a leap is above all that were given before, whoever gave them.
+// Every number that must never be reused (of inodes, blocks, chains, nodes, versions and epochs,
+// and of leases by their terms) has the recovery generation in its upper 7 bits. So a number from a
+// later generation exceeds all earlier ones, whichever server issued them.
 //
 // Thread: any; values only.
 
@@ -13,13 +15,13 @@ namespace dfs {
 struct Moment {
   uint32_t leap = 0;
   uint64_t term = 0;
-  uint64_t name = 0;  // of the term; 0: none was ever told
+  uint64_t name = 0;  // The term's random name. Zero means that no position was ever received.
   uint64_t index = 0;
-  bool inGroup = false;  // as in schema::Moment
-  uint64_t activeMs = 0;  // likewise
+  bool inGroup = false;  // schema::Moment explains this field and the next.
+  uint64_t activeMs = 0;
   bool operator==(const Moment&) const = default;
 
-  void moveTo(Moment told) {  // by a new leader
+  void moveTo(Moment told) {  // Adopts the position that a new leader has sent.
     if (told.leap == leap && told.activeMs == 0) told.activeMs = activeMs;
     *this = told;
   }
@@ -38,15 +40,18 @@ inline void toWire(const Moment& m, schema::Moment::Builder b) {
 
 inline constexpr unsigned kLeapBits = 7;
 inline constexpr uint32_t kLeapsMax = (1u << kLeapBits) - 2;
-// The inode numbers of the one above are a client's own, for what it shows of the past; its block ids are a store's, for fragments.
+// The generation above kLeapsMax is reserved. Clients use its inode numbers for the history that
+// they show, and stores use its block ids for fragments.
 
-// How many bits a number has in all. Without the leap's there must be room for what one cluster uses in its life.
+// The total width of each kind of number. The bits below the recovery generation must suffice for
+// the whole life of a cluster.
 inline constexpr unsigned kInodeBits = 48;
-inline constexpr unsigned kSequenceBits = 40;  // of a block in its chain
+inline constexpr unsigned kSequenceBits = 40;  // For a block's sequence number in its chain.
 inline constexpr unsigned kChainBits = 24;
 inline constexpr unsigned kNodeBits = 32;
 inline constexpr unsigned kTermBits = 32;
-inline constexpr unsigned kVersionBits = 53;  // of the view and of epochs; JSON carries so many
+inline constexpr unsigned kVersionBits = 53;
+// For view versions and epochs. JSON is exact to 53 bits.
 
 constexpr uint64_t firstAfter(uint32_t leap, unsigned bits) {
   return uint64_t(leap) << (bits - kLeapBits);

@@ -1,6 +1,7 @@
 #pragma once
-// Which of two replicas of a block is preferred (C16). `dfs fsck --repair` and `dfs rescue` pick the
-// best by this. For a store it is only a lower bound: a repair never takes an older replica.
+// Decides which of two replicas of a block is preferred (C16). `dfs fsck --repair` and `dfs rescue`
+// pick the best replica by this order. A store uses it only as a lower bound: a repair never takes
+// an older replica.
 
 #include <cstdint>
 #include <tuple>
@@ -8,9 +9,9 @@
 namespace dfs {
 
 struct ReplicaRank {
-  uint64_t epoch = 0;  // of the chain, at the block's last update
+  uint64_t epoch = 0;  // The chain's epoch at the block's last update.
   uint64_t version = 0;
-  bool isTorn = false;  // by a crash (B4)
+  bool isTorn = false;  // A crash has interrupted an update of the replica (B4).
 
   bool outranks(const ReplicaRank& other) const {
     return std::tuple(epoch, version, !isTorn) >

@@ -1,6 +1,7 @@
 #pragma once
-// The field in which gateways store an S3 key's secret, as "FIELD=SECRET" in a symbolic link of root's (tools/gateway/README.md).
-// A mirror of the cluster's root sends it without the secret.
+// The field in which gateways store an S3 key's secret, as "FIELD=SECRET" in a symbolic link that
+// root owns (tools/gateway/README.md). A mirror of the cluster's root receives the link without the
+// secret.
 
 namespace dfs {
 

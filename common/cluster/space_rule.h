@@ -1,6 +1,7 @@
 #pragma once
-// How much free space each kind of work must leave, so that background work neither expires history nor makes a write fail (H14).
-// The leader admits work by these shares; stores enforce the floor, in case its reports were old.
+// How much free space each kind of work must leave, so that background work neither expires history
+// nor makes a write fail (H14). The leader admits work by these shares. Stores enforce the floor,
+// in case the leader has decided on outdated reports.
 //
 // Thread: any; pure. `room` is what a store can still take: its free space above the reserve.
 
@@ -9,14 +10,16 @@
 
 namespace dfs {
 
-// Each leaves one part in so many.
-inline constexpr uint64_t kOtherClassShare = 4;  // of an SSD, for data that belongs on hard disks
-inline constexpr uint64_t kBackgroundShare = 8;  // which expiry makes free, too
+// Each constant is a divisor: a share of 8 leaves an eighth of the space free.
+inline constexpr uint64_t kOtherClassShare = 4;
+// Applies on an SSD, to data that belongs on hard disks.
+
+inline constexpr uint64_t kBackgroundShare = 8;  // Expiry of history also frees up to this share.
 inline constexpr uint64_t kStoreFloorShare = 9;
-inline constexpr uint64_t kExpiryShare = 10;  // with less, history expires early (P4)
+inline constexpr uint64_t kExpiryShare = 10;  // With less free space, history expires early (P4).
 
 enum class SpaceClaim : uint8_t {
-  URGENT,  // repair within a class, or a forced drain: it outranks history
+  URGENT,  // A repair within a class, or a forced drain. It takes precedence over history.
   BACKGROUND,
   OTHER_CLASS,  // background work that puts data on the class where it does not belong
 };
@@ -30,10 +33,11 @@ bool isOfOtherClass(const View& view, const ChainInfo& chain, NodeId store);
 SpaceClaim claimOfResync(const View& view, const ChainInfo& chain, NodeId target);
 SpaceClaim claimOfFragment(const View& view, const ChainInfo& chain, const Stripe& stripe,
                            StripeMember target, bool isRebuild);
-// isRebuild: the position lacks fragments; otherwise they only move.
+// `isRebuild` means that the position lacks fragments. Otherwise the fragments only move.
 
 class ConversionEffect {
-  // By how many bytes the stores grow when one block changes its code; none stands for replicas.
+  // Computes by how many bytes each store grows when one block changes its code. An empty code
+  // stands for replicas.
  public:
   ConversionEffect(const View& view, const ChainInfo& chain, ErasureCode from, ErasureCode to,
                    uint32_t length);

@@ -1,7 +1,7 @@
 #pragma once
-// Completes the view of a command with the stripes, which Admin.view leaves out.
+// Adds the stripes to a command's copy of the cluster view, because Admin.view leaves them out.
 //
-// Thread: main's, outside the loop. Errors: thrown, as those of `await`.
+// Thread: main's, outside the loop. Errors: it throws what `await` throws.
 
 #include "common/base/outcome.h"
 #include "common/cluster/view.h"
@@ -12,8 +12,8 @@
 namespace dfs {
 
 template <typename Await> void queryStripes(View& view, schema::Admin::Client admin, Await await) {
-  // `await` turns a call into its response. The stripes may be newer than the view. An older name
-  // server has none.
+  // `await` turns a call into its response. The stripes may be newer than the view. If the name
+  // server does not support the call, no stripes are added.
   auto failure = kj::runCatchingExceptions([&]() {
     for (uint32_t after = 0;;) {
       auto request = admin.stripesRequest();

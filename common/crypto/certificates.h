@@ -12,7 +12,7 @@
 
 namespace dfs {
 
-inline constexpr size_t kKeyBytes = 32;  // of a private and of a public key
+inline constexpr size_t kKeyBytes = 32;  // The size of a private key, and of a public key.
 inline constexpr size_t kAuthoritiesMax = 15;
 
 std::string newPrivateKey();
@@ -21,13 +21,13 @@ inline MachineId machineOf(const std::string& privateKey) {
   return fingerprint(publicKeyOf(privateKey));
 }
 
-using Certificates = std::vector<std::string>;  // DER; each is signed by the next
+using Certificates = std::vector<std::string>;  // In DER. Each certificate is signed by the next.
 
 enum class CertificateKind {
   SERVER,
   CLIENT,
   AUTHORITY,
-  CONVERTING_AUTHORITY,  // of a cluster that still accepts plain connections
+  CONVERTING_AUTHORITY,  // The authority of a cluster that still accepts plain connections.
 };
 
 struct Subject {
@@ -38,25 +38,29 @@ struct Subject {
 };
 
 std::optional<Subject> subjectOf(const std::string& certificate);
-// Unverified. None: it is not a certificate of DFS.
+// Does not verify the certificate. Returns nothing if it is not a DFS certificate.
 
 inline std::optional<Subject> leafOf(const Certificates& chain) {
   return chain.empty() ? std::nullopt : subjectOf(chain[0]);
 }
 
 std::optional<Subject> issuerOf(const Certificates& chain, const Uuid& trustedAuthority);
-// The authority that signed the first certificate, if that is the trusted one or a successor of it.
+// Returns the authority that signed the first certificate, if that authority is the trusted one or
+// a successor of it.
 
 struct Authority {
-  std::string secret;         // kSecretBytes
-  Certificates certificates;  // its own, then its predecessors'
+  std::string secret;         // It has kSecretBytes bytes.
+  Certificates certificates;  // The authority's own certificate, then those of its predecessors.
 
   static Authority create(const Uuid& cluster, std::string secret,
                           CertificateKind kind = CertificateKind::AUTHORITY);
-  Authority rotated() const;  // a successor with a new secret, of a closed cluster
+  Authority rotated() const;
+  // Returns a successor with a new secret. The successor is the authority of a closed cluster.
+
   Subject subject() const;
   Certificates issue(const std::string& publicKey, CertificateKind kind,
-                     const std::string& name) const;  // with the authorities' behind it
+                     const std::string& name) const;
+                     // Returns the new certificate, followed by those of the authorities.
 };
 
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// GnuTLS objects with owners, for the files of this folder.
+// Owning handles for GnuTLS objects, for the files of this folder.
 //
 // Thread: any.
 
@@ -37,6 +37,7 @@ inline std::string take(gnutls_datum_t allocated) {
 }
 
 Handle<gnutls_x509_privkey_int> importPrivateKey(const std::string& privateKey);
-Handle<gnutls_x509_crt_int> importCertificate(const std::string& der);  // null: it is none
+Handle<gnutls_x509_crt_int> importCertificate(const std::string& der);
+// Returns null if `der` is not a certificate.
 
 }  // namespace dfs::gnutls

@@ -16,17 +16,21 @@ struct Invitation {
   Role role = Role::NONE;
   bool converting = false;  // the cluster is being converted, and may not speak TLS yet
   Uuid cluster;
-  Uuid authority;  // the fingerprint of its key
+  Uuid authority;  // The fingerprint of the authority's key.
   std::string secret;
-  std::vector<std::string> addresses;  // of name servers: 1 to 255, each of 1 to 255 bytes
+  std::vector<std::string> addresses;
+  // From 1 to 255 name server addresses, of 1 to 255 bytes each.
 
   Uuid id() const { return fingerprint(secret); }  // not secret
   bool operator==(const Invitation&) const = default;
 };
 
-std::string invitationText(const Invitation& invitation);          // one word: "dfs-invite-..."
-std::optional<Invitation> parseInvitation(std::string_view text);  // none: mistyped or incomplete
-bool looksLikeInvitation(std::string_view text);  // rather than like a host, even if it is mistyped
+std::string invitationText(const Invitation& invitation);  // Returns one word: "dfs-invite-...".
+std::optional<Invitation> parseInvitation(std::string_view text);
+// Returns nothing if the text is mistyped or incomplete.
+
+bool looksLikeInvitation(std::string_view text);
+// Returns whether the text is meant as an invitation, even a mistyped one, rather than as a host.
 
 struct RecoveryPhrase {
   Uuid cluster;

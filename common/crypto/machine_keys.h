@@ -9,28 +9,31 @@ namespace dfs {
 
 struct MachineKeys {
   Uuid cluster;
-  std::string privateKey = {};     // empty: it only verifies servers, in order to join
-  Certificates certificates = {};  // its own first
+  std::string privateKey = {};     // Empty if the machine only verifies servers, in order to join.
+  Certificates certificates = {};  // The machine's own certificate comes first.
   Role role = Role::NONE;
-  Uuid invitation = {};  // Invitation::id() of the one it joined with, or zero
+  Uuid invitation = {};  // The id of the invitation that the machine joined with, or zero.
 
-  // These change as programs learn of them.
-  Uuid authority = {};                      // the newest that it knows
-  bool closed = false;                      // never without TLS (A5)
-  std::vector<std::string> addresses = {};  // at which the name servers have been reached
+  // Programs update these fields as they learn of changes.
+  Uuid authority = {};                      // The newest authority that the machine knows.
+  bool closed = false;                      // The machine never connects without TLS (A5).
+  std::vector<std::string> addresses = {};  // Where the name servers have been reached.
 
   bool operator==(const MachineKeys&) const = default;
 };
 
 MachineKeys issueServerKeys(const Authority& authority, const std::string& name);
-// A new key for a machine that has the authority's secret, and so needs no invitation.
+// Issues a new key for a machine that has the authority's secret, and so needs no invitation.
 
 class KeyStore {
  public:
   virtual ~KeyStore() = default;
-  virtual std::vector<MachineKeys> load() = 0;  // those that can be read; does not throw
+  virtual std::vector<MachineKeys> load() = 0;
+  // Returns the keys that can be read. Does not throw.
+
   virtual void update(const MachineKeys& before, const MachineKeys& after) = 0;
-  // Stores what was learned, unless the stored key or authority is no longer that of `before`. Best effort; does not throw.
+  // Stores what was learned, unless the stored key or authority differs from that of `before`. This
+  // is best effort, and does not throw.
 };
 
 }  // namespace dfs

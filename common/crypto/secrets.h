@@ -17,7 +17,7 @@ std::string newToken();                              // a secret in hexadecimal
 std::string sha256(std::string_view bytes);
 Uuid fingerprint(std::string_view bytes);  // the first 128 bits of sha256()
 
-std::string bytesOfUuid(const Uuid& uuid);  // 16, big-endian
-Uuid uuidOfBytes(std::string_view bytes);   // of the first 16, which must be there
+std::string bytesOfUuid(const Uuid& uuid);  // Returns 16 bytes, big-endian.
+Uuid uuidOfBytes(std::string_view bytes);   // Reads the first 16 bytes, which must exist.
 
 }  // namespace dfs

@@ -1,7 +1,7 @@
 #pragma once
-// As whom a daemon runs that root has started.
+// Chooses the user that a daemon runs as when root has started it.
 //
-// Thread: main's, while no other one is at work on files.
+// Thread: main's, while no other thread works on files.
 
 #include <string>
 #include <vector>
@@ -12,21 +12,23 @@ inline constexpr const char* kUserHelp =
     "When started by root, run as this user for new data; existing data is served as its owner";
 
 struct DaemonPlace {
-  std::string user;                    // of new data; empty: root
-  std::string directory;               // its data
-  const char* mark;                    // a file that is in it once there is any
-  std::string logFile;                 // open by now; empty: none
-  std::vector<std::string> addresses;  // that it listens on or calls
+  std::string user;                    // The owner of new data. Empty means root.
+  std::string directory;               // The data directory.
+  const char* mark;                    // A file that is in the directory once there is any data.
+  std::string logFile;                 // The log file, which is open already, or empty if none.
+  std::vector<std::string> addresses;  // The addresses that the daemon listens on or calls.
 };
 
 void becomeOwnerOfData(const DaemonPlace& place);
-// Gives up root for good, for the owner of the data; nothing that exists changes its owner. A directory without data is made, and given
-// to `user`. Root stays root where no user is named, unless the data is that of the package's user; and, with a warning, where `user`
-// could not work in that place. Throws with a sentence.
+// Drops root permanently and becomes the owner of the data. Existing data keeps its owner. If there
+// is no data yet, creates the directory and gives it to `user`. The process stays root if no user
+// is named, unless the data belongs to the package's user. It also stays root, with a warning, if
+// `user` could not work in that place. Throws with a message for the user.
 
 void makeWayTo(const std::string& directory);
-// The directories above it, such that another user can pass whatever the umask is. A failure shows when it is opened.
+// Creates the directories above `directory` so that other users can traverse them, whatever the
+// umask is. A failure shows only when `directory` is opened.
 
-std::string memoryDirectoryOfThisUser();  // on tmpfs (Y8)
+std::string memoryDirectoryOfThisUser();  // Returns a directory on tmpfs, for the boot id (Y8).
 
 }  // namespace dfs

@@ -12,13 +12,16 @@
 namespace dfs {
 
 kj::AutoCloseFd connectUnix(const std::string& path, int flags = 0);
-// A stream socket; flags: SOCK_NONBLOCK. -1 if nobody answers.
+// Connects a stream socket. `flags` may be SOCK_NONBLOCK. Returns -1 if nobody answers.
+
 kj::AutoCloseFd listenUnix(const std::string& path, mode_t mode);
-// Non-blocking. Replaces what is at that path. Throws if it cannot.
+// Returns a non-blocking listener, which replaces whatever is at that path. Throws on failure.
+
 uid_t peerUid(int socket);
 
 bool sendDescriptors(int socket, const std::vector<int>& fds);
-// One byte with up to 128 of them. False: the peer is gone.
-std::vector<kj::AutoCloseFd> receiveDescriptors(int socket);  // none also if the peer is gone
+// Sends one byte with up to 128 descriptors. Returns false if the peer is gone.
+
+std::vector<kj::AutoCloseFd> receiveDescriptors(int socket);  // Returns none if the peer is gone.
 
 }  // namespace dfs

@@ -12,9 +12,10 @@ namespace dfs {
 bool allZero(kj::ArrayPtr<const kj::byte> bytes);
 
 int writeAll(int fd, kj::ArrayPtr<const kj::byte> bytes, kj::Maybe<uint64_t> offset);
-// Null: at the descriptor's position, as a pipe needs it.
+// Without an offset it writes at the descriptor's position, as a pipe requires.
 
 int writeSparse(int fd, kj::ArrayPtr<const kj::byte> bytes, uint64_t offset);
-// Leaves out units of zeros. So the range must be unwritten, and the caller sets the file's size.
+// Skips units that are all zeros. So the range must not have been written before, and the caller
+// must set the file's size.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// Questions to a mount, which may be dead or stopped. The kernel tells attributes for a while after its end, so the mount itself is asked.
+// Probes of a mount that may be dead or stopped. The kernel serves cached attributes for a while
+// after a mount has died, so these functions ask the mount itself.
 //
 // Thread: any, outside event loops.
 
@@ -13,16 +14,19 @@
 namespace dfs {
 
 int deadBy(const std::string& mountpoint);
-// 0: it answers, or nothing is mounted there; else the errno. It may wait for ever.
+// Returns 0 if the mount answers or nothing is mounted there, and otherwise the errno. It may block
+// for ever.
 
 enum class Answer { YES, NO, NONE };
 Answer answerOf(const std::string& mountpoint, uint32_t limitMs);
-// This and the following ask by a process of their own, which is killed if it waits for too long.
+// This function and the following ones ask in a child process, which is killed on timeout.
 
 std::string askDescription(const MountLine& mount, uint32_t limitMs);
-// Returns its kDescriptionName, or an empty string if the mount is silent or dead.
+// Returns the mount's attribute kDescriptionName, or an empty string if the mount is silent or
+// dead.
 
 std::optional<int> flushMount(const MountLine& mount, const std::function<bool(uint64_t)>& goesOn);
-// fsync(2) of its root: 0 or the errno. None: `goesOn` has said no, given the milliseconds so far.
+// Calls fsync(2) on the mount's root, and returns 0 or the errno. While it waits, it calls `goesOn`
+// with the elapsed milliseconds, and returns nothing if the result is false.
 
 }  // namespace dfs

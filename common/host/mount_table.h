@@ -27,7 +27,7 @@ struct FstabEntry {
   bool isDfs() const { return type == "dfs" || type == "fuse.dfs" || type == "fuseblk.dfs"; }
 };
 std::optional<FstabEntry> parseFstabLine(std::string line);
-// None for a comment, or with fewer than three fields.
+// Returns nothing for a comment, or for a line with fewer than three fields.
 
 std::string escapeFstabField(const std::string& text);
 

@@ -7,10 +7,11 @@
 
 namespace dfs {
 
-bool hasServiceManager();  // this process runs as such a unit
+bool hasServiceManager();  // Returns whether this process runs as such a unit.
 
 void notifyStarted(const std::string& status);
-// Ends `systemctl start`, and sets the line that `systemctl status` shows; may be repeated. Does nothing without $NOTIFY_SOCKET.
-// Call it before waiting for another machine: the boot waits for these units.
+// Lets `systemctl start` return, and sets the line that `systemctl status` shows. It may be called
+// repeatedly, and does nothing without $NOTIFY_SOCKET. Call it before waiting for another machine,
+// because the boot waits for these units.
 
 }  // namespace dfs

@@ -9,15 +9,15 @@ namespace dfs {
 
 class SharedMemory {
  public:
-  explicit SharedMemory(const char* name);      // new and empty; /proc shows the name
-  explicit SharedMemory(kj::AutoCloseFd file);  // with what it holds
+  explicit SharedMemory(const char* name);      // Creates empty memory. /proc shows the name.
+  explicit SharedMemory(kj::AutoCloseFd file);  // Maps an existing memfd with its contents.
   ~SharedMemory() noexcept(false);
   KJ_DISALLOW_COPY(SharedMemory);
 
   int fd() const { return file_; }
   kj::byte* data() const { return data_; }
   size_t size() const { return size_; }
-  void reserve(size_t bytes);  // adds zeros, and may move data()
+  void reserve(size_t bytes);  // Extends the memory with zeros, and may move data().
 
  private:
   void map(size_t bytes);

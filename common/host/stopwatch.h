@@ -1,5 +1,6 @@
 #pragma once
-// Elapsed real time, for the limit of a blocking wait. Counting sleeps would stretch that limit on a busy machine.
+// Measures elapsed real time, for the timeout of a blocking wait. Counting sleeps instead would
+// stretch the timeout on a busy machine.
 //
 // Thread: any, outside event loops, which have Env's clock.
 
@@ -24,7 +25,7 @@ class Stopwatch {
 
 template <typename Condition>
 bool pollUntil(uint32_t limitMs, const Condition& condition, uint32_t intervalMs = 20) {
-  // False on timeout. Checks at least once.
+  // Returns false on timeout. Checks the condition at least once.
   for (Stopwatch waited; !condition(); usleep(intervalMs * 1000)) {
     if (waited.ms() >= limitMs) return false;
   }

@@ -21,16 +21,19 @@ pid_t spawn(const std::vector<std::string>& argv, StandardStreams streams = {});
 // argv[0] is a path, or is looked up in PATH. The child has no other descriptor, and no blocked
 // signal. This does not fork, which would make all memory copy-on-write.
 
-int awaitExit(pid_t child);  // its exit code, or 128 + N after signal N
+int awaitExit(pid_t child);  // Returns the exit code, or 128 + N if signal N ended the child.
 
 struct ProgramResult {
-  std::optional<int> exitCode = 0;  // none: it timed out, and was killed with its process group
-  std::string lastLine = {};        // of its output
+  std::optional<int> exitCode = 0;
+  // Absent if the program timed out, and was killed with its process group.
+
+  std::string lastLine = {};  // The last line of the program's output.
 
   bool ok() const { return exitCode == 0; }
 };
 
 ProgramResult runProgram(std::vector<std::string> argv, uint32_t timeoutMs = 0);
-// Waits for its end; 0: without a limit. argv[0] is a path, or is looked up as by programBeside().
+// Runs the program and waits for it to exit. A timeout of zero means no limit. argv[0] is a path,
+// or is looked up as by programBeside().
 
 }  // namespace dfs

@@ -12,6 +12,7 @@ namespace dfs {
 
 kj::Own<kj::AsyncIoStream> newTcpStream(kj::UnixEventPort& port, WorkerPool& pool,
                                         kj::AutoCloseFd socket);
-// REQUIRES: the socket does not block; `port` and `pool` outlive the stream; no job of `pool` blocks.
+// REQUIRES: the socket does not block; `port` and `pool` outlive the stream; no job of `pool`
+// blocks.
 
 }  // namespace dfs

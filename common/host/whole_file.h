@@ -10,10 +10,11 @@ namespace dfs {
 std::string readWholeFile(const std::string& path);  // empty if it cannot be opened
 
 void replaceFile(const std::string& path, const std::string& text);
-// After a power cut it holds this, or what it held before (or is not there): written as PATH.new and synced, renamed, the directory
-// synced. Throws with a sentence.
+// Writes and syncs PATH.new, renames it, and syncs the directory. So after a power cut the file
+// holds `text`, or is as it was before. Throws with a message for the user.
 
 int syncDirectory(const std::string& path);
-// Names that were made, renamed or removed in it are so after a power cut too. "": the working directory. 0, or the errno.
+// Makes the creations, renames and removals in the directory durable. An empty path means the
+// working directory. Returns 0 or the errno.
 
 }  // namespace dfs

@@ -23,11 +23,13 @@ enum class Access {
 struct RpcCaller {
   Origin origin = Origin::HERE;
   Access access = Access::UNCHECKED;
-  MachineId machine = {};    // also of a revoked or unknown key; for a Unix socket, this machine
-  std::string name = {};     // of that machine
-  std::string address = {};  // its IP address; empty for a Unix socket
-  bool overTls = false;      // or authenticated by it, on a local socket
-  std::string refusal = {};  // what a stranger is told
+  MachineId machine = {};
+  // It is also set for a revoked or unknown key. For a Unix socket it is this machine.
+
+  std::string name = {};     // The name of that machine.
+  std::string address = {};  // The caller's IP address. Empty for a Unix socket.
+  bool overTls = false;      // Also true on a local socket that TLS has authenticated.
+  std::string refusal = {};  // The error message that a stranger gets.
 
   std::string text() const;  // for the audit log: "web7 (1a2b3c4d) at 10.0.0.7"
 };
@@ -35,10 +37,11 @@ struct RpcCaller {
 class AuditLog;
 capnp::Capability::Client enforceAccess(capnp::Capability::Client root, const RpcCaller& caller,
                                         AuditLog& audit);
-// `root`, and every capability reached through it, refuse what the caller may not do: with DISCONNECTED for a stranger, since it may be
-// listed in a moment, and with FAILED for a wrong role.
+// Wraps `root` so that it, and every capability reached through it, refuses what the caller may not
+// do. A stranger gets DISCONNECTED, because the roster may list it in a moment. A caller with the
+// wrong role gets FAILED.
 
-// Every refusal says one of these, also inside another error's text.
+// Every refusal contains one of these texts, which may be nested in another error's text.
 inline constexpr std::string_view kDenied = "access denied: ";
 inline constexpr std::string_view kRevoked = "access denied: this machine was revoked";
 inline bool isDenial(std::string_view text) {

@@ -1,5 +1,5 @@
 #pragma once
-// Audit lines: in the daemon's log, beginning with "audit: ", whatever the log level.
+// Writes audit lines to the daemon's log, whatever the log level. They begin with "audit: ".
 //
 // Thread: the loop's. Owner: Trust, and the connections that use it.
 
@@ -9,14 +9,15 @@
 
 namespace dfs {
 
-void audit(const std::string& event);  // must hold no secret
+void audit(const std::string& event);  // `event` must not contain a secret.
 
 class AuditLog final : public kj::Refcounted {
  public:
   explicit AuditLog(Clock& clock) : clock_(clock) {}
 
   void refusal(const std::string& caller, const std::string& why);
-  // At most 20 lines in 10 s, and no repetitions within that time; the next line says how many were left out.
+  // Logs at most 20 refusals in 10 s, and no repetitions within that time. The next line that is
+  // logged says how many were left out.
 
  private:
   Clock& clock_;

@@ -1,13 +1,15 @@
 #pragma once
-// Tells which `Finish` messages of the RPC protocol can wait for the connection's next message. Sent alone, each costs a system call here and
-// a wake-up of the peer.
+// Tells which `Finish` messages of the RPC protocol can wait for the connection's next message.
+// Sent alone, each costs a system call here and a wake-up of the peer.
 //
-// A call that has returned results without capabilities holds only its id at the peer. The message that uses the id again follows the
-// `Finish` in order. Any other `Finish` cancels a call or releases something, and must go at once.
+// A call that has returned results without capabilities occupies only its id at the peer, and the
+// message that reuses the id is sent after the `Finish`. Any other `Finish` cancels a call or
+// releases something, and must be sent at once.
 //
-// The successful `Return` of a Raft message can wait too, if its sender has said so.
+// The successful `Return` of a Raft message can wait too, if the message's sender has allowed that.
 //
-// Thread: the loop's. Owner: one connection, which shows it every message in both directions.
+// Thread: the loop's. Owner: one connection, which shows the filter every message in both
+// directions.
 
 #include <capnp/rpc.capnp.h>
 
@@ -21,12 +23,12 @@ class FinishFilter {
   bool mayDefer(capnp::rpc::Message::Reader outgoing);
 
  private:
-  using Questions = std::bitset<1024>;  // by id; the lowest free id is used first
+  using Questions = std::bitset<1024>;  // Indexed by question id. The lowest free id is used first.
 
   static bool take(Questions& from, uint32_t question);
 
-  Questions returned_;  // of this side
-  Questions patient_;   // of the peer, whose answers may wait
+  Questions returned_;  // This side's calls that have returned results without capabilities.
+  Questions patient_;   // The peer's calls whose answers may wait.
 };
 
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// The two halves of "HOST:PORT". An IPv6 number keeps its brackets.
+// The two halves of "HOST:PORT". A numeric IPv6 address keeps its brackets.
 //
 // Thread: any.
 
@@ -16,7 +16,7 @@ inline std::string portOf(const std::string& address) {
   return address.substr(address.rfind(':') + 1);
 }
 
-inline constexpr uint16_t kNamePort = 7400;  // of a name server that says nothing else
+inline constexpr uint16_t kNamePort = 7400;  // The default port of a name server.
 
 inline std::string withNamePort(const std::string& server) {
   if (server.empty() || server.starts_with("unix:")) return server;

@@ -10,10 +10,12 @@ namespace dfs {
 
 kj::Own<Network> newSecureNetwork(Network& plain, Clock& clock, kj::Own<KeyStore> store,
                                   std::vector<MachineKeys> keys = {});
-// It has `keys` besides those of `store`, which it loads now and every two seconds; `store` may be null. connect() throws
-// DISCONNECTED with a denial (isDenial()) if the peer is no server of the cluster.
+// The network uses `keys` and the keys in `store`, which it loads at once and then every two
+// seconds. `store` may be null. connect() throws DISCONNECTED with a denial (isDenial()) if the
+// peer is not a server of the cluster.
 
 Network& networkToStores(Network& network);
-// The same network, except that a secure one prefers the local socket of a store on this machine (A21). It lives as long as `network`.
+// Returns the same network, except that a secure one prefers the local socket of a store on this
+// machine (A21). The result lives as long as `network`.
 
 }  // namespace dfs

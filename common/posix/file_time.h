@@ -1,5 +1,6 @@
 #pragma once
-// How the times of files move (O4): all of them are the cluster's clock, which is the name server's. Pure functions.
+// Pure functions that advance the timestamps of files (O4). All timestamps are by the cluster's
+// clock, which is the name server's.
 
 #include "common/base/ids.h"
 #include "common/base/limits.h"
@@ -9,7 +10,8 @@
 namespace dfs {
 
 inline bool farAhead(const Time& time, const Time& now) {
-  // So far that a clock gave it which was wrong then: clocks that are right differ by less.
+  // Returns whether `time` is so far ahead that a wrong clock must have set it. Correct clocks
+  // differ by less.
   return time > Time{now.sec + kClockAheadSec, now.nsec};
 }
 
@@ -20,18 +22,20 @@ inline Time laterThan(const Time& previous, const Time& given) {
 }
 
 inline Time timeOfChange(const Time& previous, const Time& now) {
-  // Later than the change before, but for one that lies far ahead: else what is made from this file, and copies of it, would count
-  // as newer than its changes until that day has come.
+  // Returns a time later than that of the previous change, unless that one lies far ahead. Without
+  // this exception, files that are derived or copied from this file would count as newer than its
+  // changes until the wrong date has come.
   return farAhead(previous, now) ? now : laterThan(previous, now);
 }
 
 inline Time steady(const Time& last, const Time& now) {
-  // A clock that is set back a little stands still meanwhile; one that was wrong is right again at once.
+  // Keeps a clock monotonic. After a small step back the time stands still, but a clock that was
+  // far ahead is corrected at once.
   return farAhead(last, now) ? now : std::max(last, now);
 }
 
 constexpr uint64_t nanosOf(const Time& time) {
-  // Since 1970; 0 before.
+  // Returns the nanoseconds since 1970, or 0 for an earlier time.
   return time.sec < 0 ? 0 : static_cast<uint64_t>(time.sec) * 1'000'000'000 + time.nsec;
 }
 constexpr Time timeOfNanos(uint64_t ns) {

@@ -11,19 +11,20 @@ namespace dfs {
 
 uint64_t versionOf(const InodeState& inode);
 uint64_t versionOf(schema::Attr::Reader attr);
-// A hash of ctime, mtime, mode and owner; always odd. Every change but an access moves one of the two
-// times (O4), whatever the clock says. Versions are only compared for equality.
+// These return a hash of ctime, mtime, mode and owner, which is always odd. Every change except an
+// access moves one of the two times (O4), whatever the clock says. Versions are only compared for
+// equality.
 
 inline constexpr uint64_t kImpossibleVersion = 2;
 
 struct Precondition {
   struct Expected {
-    InodeId ino = {};  // 0: anything
-    uint64_t version = 0;  // 0: any
+    InodeId ino = {};      // Zero matches anything.
+    uint64_t version = 0;  // Zero matches any version.
     bool operator==(const Expected&) const = default;
   };
-  Expected subject = {};   // what the command removes, renames or changes
-  Expected replaced = {};  // by a rename
+  Expected subject = {};   // The inode that the command removes, renames or changes.
+  Expected replaced = {};  // The inode that a rename replaces.
 
   bool isEmpty() const { return !subject.ino && !replaced.ino; }
 };
@@ -32,11 +33,11 @@ void toWire(const Precondition& precondition, schema::Precondition::Builder to);
 
 struct VersionChange {
   InodeId ino;
-  uint64_t before = 0, after = 0;  // 0: it does not exist
+  uint64_t before = 0, after = 0;  // Zero means that the inode does not exist.
 };
 using VersionChanges = std::vector<VersionChange>;
 VersionChanges fromWire(capnp::List<schema::VersionChange>::Reader from);
 void toWire(const VersionChanges& changes, capnp::List<schema::VersionChange>::Builder to);
-// REQUIRES: both have the same size.
+// REQUIRES: `changes` and `to` have the same size.
 
 }  // namespace dfs

@@ -1,6 +1,7 @@
 #pragma once
-// What a machine's restrictions make of its commands, as far as no inode has a say. One
-// implementation for the name server, which enforces it, and the client, which predicts by it (D2).
+// How a machine's restrictions affect its commands, as far as that does not depend on any inode.
+// The name server, which enforces the restrictions, shares this implementation with the client,
+// which predicts outcomes by it (D2).
 //
 // Thread: any; pure functions.
 
@@ -13,7 +14,8 @@ namespace dfs {
 // Replaces what the client asserts with what it is entitled to (A17).
 void mapCredentials(const Restrictions& restrictions, schema::Credentials::Builder credentials);
 
-bool createsPrivilege(schema::Create::Reader create);  // a device or a set-id file (A18)
+bool createsPrivilege(schema::Create::Reader create);
+// Returns whether the command creates a device or a set-id file (A18).
 
 // Whether a restricted client may queue the command (A22). This holds for any kind of inode,
 // because the name server checks a batch before its inodes exist.

@@ -1,6 +1,6 @@
 #pragma once
-// What a command changes of all that clients are told, by inode: one rule for the name server, which tells those who may remember it, and
-// for the client that sends it, which forgets it itself (M).
+// Lists, by inode, the cacheable metadata that a command changes (M). The name server uses the list
+// to invalidate the clients that may cache it, and the sending client to invalidate its own cache.
 
 #include "common/base/ids.h"
 
@@ -18,16 +18,20 @@ inline std::string textOf(capnp::Data::Reader name) {
 }
 
 inline constexpr InodeId kAllSnapshots{UINT64_MAX};
-// No inode: in cache registrations and invalidations it stands for the existence of every snapshot (F14).
+// This is not a real inode. In cache registrations and invalidations it stands for the existence of
+// every snapshot (F14).
 
 struct Touched {
-  InodeId ino;        // its attributes
-  std::string name;   // and this name in it; empty: none
-  bool named = false;  // a name of the command stands for it: who sent that may take it for another one
+  InodeId ino;       // The inode whose attributes change.
+  std::string name;  // A name in that directory that changes too, or empty if none.
+  bool named = false;
+  // The inode was found through a name in the command, so the sender may have resolved that name to
+  // another inode.
 };
 
 std::vector<Touched> touchedBy(schema::Command::Do::Reader what,
                                kj::FunctionParam<InodeId(InodeId, capnp::Data::Reader)> find);
-// find: what a name in a directory stands for; 0 if that is not known, or nothing.
+// `find` returns the inode that a name in a directory refers to, or 0 if there is none or it is not
+// known.
 
 }  // namespace dfs

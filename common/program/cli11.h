@@ -1,5 +1,6 @@
 #pragma once
-// CLI11, compiled without optimisation: it runs once per process, and optimising it takes longer than most modules do.
+// Includes CLI11 without optimisation. It runs once per process, and optimising it takes longer
+// than compiling most modules.
 
 #include <iomanip>
 #include <iostream>

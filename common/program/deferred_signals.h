@@ -1,12 +1,13 @@
 #pragma once
-// For commands that must clean up before they end.
+// Defers termination signals, for commands that must clean up before they end.
 //
 // Thread: main's, the only one.
 
 namespace dfs {
 
 class DeferredSignals {
-  // While this lives, SIGINT and the like only make throwIfInterrupted() throw. They end the process when it is destroyed.
+  // While this object lives, SIGINT and the like only make throwIfInterrupted() throw. A pending
+  // signal ends the process when the object is destroyed.
  public:
   DeferredSignals();
   ~DeferredSignals();

@@ -1,5 +1,5 @@
 #pragma once
-// How a command finds its cluster. No mount is asked anything: its servers may be away.
+// How a command finds its cluster. It sends no request to a mount, whose servers may be down.
 //
 // Thread: any. Errors: those of command_failure.h.
 
@@ -10,25 +10,30 @@
 namespace dfs {
 
 struct Where {
-  // How a cluster is named, in order of precedence: --root, --nameserver, a path inside a mount, the configuration.
+  // The ways to name a cluster, in order of precedence: --root, --nameserver, a path inside a
+  // mount, and the configuration.
   std::string root;
   std::vector<std::string> nameservers;
   std::string path;
 };
 
 std::vector<std::string> findNameservers(const Where& where);
-// Throws with a sentence that says how to name one. It also selects the key directory of that mount or, unless $DFS_KEYS is set, of that
-// dev cluster. REQUIRES: there is no other thread yet.
-std::vector<std::string> configuredNameservers();  // by the environment or client.toml; may be none
+// If no cluster is named, throws with a message that says how to name one. It also selects the key
+// directory of the mount or, unless $DFS_KEYS is set, of the dev cluster.
+// REQUIRES: there is no other thread yet.
+
+std::vector<std::string> configuredNameservers();
+// Returns the addresses from the environment or client.toml, which may be none.
 
 std::string placeOf(const std::string& path);
-// The path as the kernel names it, up to the mount of DFS that it lies in. Throws (not found) if it is in none.
+// Returns the path in the kernel's canonical form, resolved as far as the DFS mount that contains
+// it. Throws (not found) if the path is in no DFS mount.
 
 std::string pathInCluster(const Where& where);
-// Where its path lies, from the cluster's root; "/" if it has none.
+// Returns `where.path` relative to the cluster's root, or "/" if no path is given.
 
 std::optional<std::string> directoryNamed(const Where& where);
-// Likewise, but none if that is the cluster's root. Beside --root or --nameserver, a path that is in no
-// mount counts from the root.
+// Works like pathInCluster(), but returns nothing for the cluster's root. With --root or
+// --nameserver, a path that is in no mount is taken as relative to the cluster's root.
 
 }  // namespace dfs

@@ -10,11 +10,11 @@ namespace dfs {
 
 struct HttpSocket {
   kj::AutoCloseFd fd;  // does not block
-  kj::String address;  // with the port that was chosen
+  kj::String address;  // The bound address, with the port that was chosen.
 };
 
 HttpSocket listenForHttp(kj::StringPtr address);
-// "HOST:PORT" (numeric host; port 0 picks one) or "unix:/path", which replaces what lies there.
-// Throws with a sentence.
+// `address` is "HOST:PORT" with a numeric host, or "unix:/path". Port 0 picks a free port, and a
+// Unix socket replaces whatever is at its path. Throws with a message for the user.
 
 }  // namespace dfs

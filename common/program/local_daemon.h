@@ -24,7 +24,8 @@ struct LocalDaemon {
 
   void start(Argv argv, bool sigintOnly = false);
   // Looks argv[0] up with programBeside(), and appends --config and --log-file.
-  // sigintOnly: the process ignores the other termination signals.
+  // With `sigintOnly`, the process ignores all termination signals except SIGINT.
+
   bool runs() const { return isAlive(process); }
   std::string output() const { return logDirectory + "/" + name + ".out"; }  // stdout and stderr
 };
@@ -35,11 +36,12 @@ void addCreateFlags(Argv& argv, uint32_t replicas, uid_t rootUid, gid_t rootGid)
 
 bool awaitReady(const std::vector<LocalDaemon>& daemons, uint32_t limitMs,
                 const std::function<bool()>& ready);
-// False on timeout. If a daemon exits first, throws with the last line of its output.
+// Returns false on timeout. If a daemon exits first, throws with the last line of its output.
 
 std::string stopDaemons(std::span<const LocalDaemon> daemons, uint32_t graceMs,
                         int signal = SIGTERM);
-// Signals all at once, then gives each graceMs before SIGKILL. Returns the name of one that survives
-// even that, else "". Not for mounts: the signal may be sent twice.
+// Signals all daemons at once, then gives each `graceMs` before SIGKILL. Returns the name of a
+// daemon that survives even that, or else an empty string. Do not use it for mounts, because the
+// signal may be sent twice.
 
 }  // namespace dfs

@@ -1,12 +1,13 @@
 #pragma once
-// A file that is mapped into memory and shorter than it was, or on a disk that fails, ends the process by SIGBUS where it is read.
-// There is no way back from that, but a word can be said.
+// Reading a memory-mapped file that was truncated, or whose disk fails, ends the process with
+// SIGBUS. The process cannot recover from that, but it can report the cause.
 //
-// Thread: main's, once, before there are others.
+// Thread: main's. Call it once, before there are other threads.
 
 namespace dfs {
 
 void tellOfLostMappings();
-// From now on a SIGBUS writes a sentence with the name of the file to stderr, and ends the process with kExitFailed.
+// Installs a SIGBUS handler that writes an error message with the file's name to stderr, and exits
+// with kExitFailed.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// The `replicas` setting applies only when a cluster is created. Programs that get it for an existing one warn if it differs.
+// The `replicas` setting applies only when a cluster is created. A program that is given it for an
+// existing cluster warns if it differs from the cluster's count.
 //
 // Thread: any.
 
@@ -10,9 +11,10 @@
 namespace dfs {
 
 std::optional<uint32_t> replicaCountAt(const std::string& http);
-// Asks the name server's status page, and blocks for a few seconds at most. 0: auto. None: no answer.
+// Asks the name server's status page, and blocks for a few seconds at most. Returns 0 for "auto",
+// and nothing if there is no answer.
 
 std::string ignoredReplicasWarning(uint32_t given, uint32_t actual);
-// 0: auto. Empty if they are equal.
+// Returns an empty string if the counts are equal. A count of 0 means "auto".
 
 }  // namespace dfs

@@ -30,12 +30,13 @@ template <> const char* enumName(SessionState value);
 template <> const char* enumName(UsageState value);
 
 struct Settings {
-  std::optional<Uuid> uuid;          // all that a follower reports
-  std::optional<uint32_t> replicas;  // 0: automatic
+  std::optional<Uuid> uuid;          // This is the only setting that a follower reports.
+  std::optional<uint32_t> replicas;  // Zero means automatic.
   std::optional<uint32_t> effectiveReplicas;
   std::optional<uint64_t> blockBytes;
   std::optional<OpenEnum<NameDurability>> names;
-  std::optional<bool> usesClasses = {};  // by `dfs classes on`, or from its start (J2)
+  std::optional<bool> usesClasses = {};
+  // The cluster uses storage classes, by `dfs classes on` or since its creation (J2).
 };
 
 struct Issue {
@@ -44,7 +45,7 @@ struct Issue {
   std::string what, effect;
   Timestamp since;
   std::string doing, advice;
-  std::vector<std::string> stores = {}, confidential = {};  // as in HealthSentence
+  std::vector<std::string> stores = {}, confidential = {};  // HealthSentence explains these two.
 };
 
 struct Health {
@@ -55,7 +56,7 @@ struct Health {
 
 struct NameServer {
   std::string name;
-  uint64_t member = 1;  // its id in the group
+  uint64_t member = 1;  // The name server's id in the Raft group.
   bool leading = false;
   OpenEnum<NameServerRole> role = NameServerRole::VOTER;
   bool tieBreaker = false;
@@ -71,9 +72,11 @@ struct Group {
   std::optional<std::string> leader;
   uint64_t members = 1, voters = 1;
   bool quorum = false;
-  std::optional<uint32_t> tolerates;  // further failures; a follower does not know
-  uint32_t format = 0;                // of the metadata
-  uint32_t formatMax = 0;             // after `dfs upgrade finalize`
+  std::optional<uint32_t> tolerates;
+  // How many more failures the group survives. Only the leader knows.
+
+  uint32_t format = 0;     // The format of the metadata.
+  uint32_t formatMax = 0;  // The format after `dfs upgrade finalize`.
 };
 
 struct StoreChains {
@@ -97,15 +100,15 @@ struct Traffic {
 };
 
 struct Migration {
-  uint64_t chains = 0, bytes = 0;  // still to move
+  uint64_t chains = 0, bytes = 0;  // What is still to be moved.
   std::optional<uint64_t> percent, secondsLeft;
   uint64_t stuckChains = 0;
-  std::string reason;  // why those are stuck
+  std::string reason;  // Why those chains are stuck.
   std::string text;    // the progress, for people
 };
 
 struct Scrub {
-  uint64_t periodSec = 0;  // 0: off
+  uint64_t periodSec = 0;  // Zero means that scrubbing is off.
   Timestamp began;
   uint64_t blocksRead = 0, blocks = 0;
   bool hurried = false;  // started by `dfs scrub start`
@@ -119,7 +122,7 @@ struct Store {
   Uuid uuid;
   std::string host;
   OpenEnum<StoreState> state;
-  std::string broken;  // the reason
+  std::string broken;  // Why the store is broken.
   uint64_t silentMs = 0;
   std::vector<std::string> addresses;
   std::string http;
@@ -133,9 +136,9 @@ struct Store {
   std::optional<Traffic> traffic;
   std::optional<Migration> moving;
   Scrub scrub;
-  uint32_t format = 0;  // of its disk; 0: not reported
+  uint32_t format = 0;  // The format of the store's disk, or zero if it is not reported.
   uint64_t blocksToConvert = 0;
-  std::optional<std::string> storageClass = {};  // "ssd" or "hdd"; none: not known
+  std::optional<std::string> storageClass = {};  // "ssd" or "hdd", or absent if it is not known.
 };
 
 struct Chains {
@@ -144,7 +147,7 @@ struct Chains {
 
 struct Space {
   uint64_t bytes = 0, bytesFree = 0;              // for file data
-  std::optional<uint64_t> bytesReclaimable = {};  // used, but history would give them up
+  std::optional<uint64_t> bytesReclaimable = {};  // Used bytes that expiring history would free.
 };
 
 struct ClassSpace {
@@ -152,14 +155,15 @@ struct ClassSpace {
   std::string name;  // "ssd" or "hdd"
   uint64_t stores = 0, hosts = 0;
   uint64_t bytes = 0, bytesFree = 0;  // for file data, at the cluster's replica count
-  uint64_t bytesReclaimable = 0;      // used, but history would give them up
-  bool separate = false;              // it fills up independently of the other class (J8)
-  bool full = false;                  // only then: one of its pools takes no new block
-  bool required = false;              // by a policy, whose writes fail while it is full
+  uint64_t bytesReclaimable = 0;      // Used bytes that expiring history would free.
+  bool separate = false;              // The class fills up independently of the other one (J8).
+  bool full = false;  // The class is separate, and one of its pools takes no new block.
+  bool required = false;
+  // A policy requires the class, so its writes fail while the class is full.
 };
 
 struct Cold {
-  std::string code;  // of a policy's rule: "off", "hdd" or like "4+2"; empty in the total
+  std::string code;  // The rule's code: "off", "hdd" or one like "4+2". Empty in the total.
   uint64_t afterSec = 0;
   ColdProgress progress;
 
@@ -168,25 +172,25 @@ struct Cold {
 
 struct Stripes {
   uint64_t count = 0;
-  uint64_t degraded = 0, unavailable = 0;  // of these
+  uint64_t degraded = 0, unavailable = 0;  // These are included in `count`.
   uint64_t lostBlocks = 0, badFragments = 0;
-  uint64_t fragmentBytes = 0;  // on the disks, with history and snapshots
+  uint64_t fragmentBytes = 0;  // Disk space, including that of history and snapshots.
 };
 
 struct Policy {
   std::string path, storageClass;  // "auto", "ssd" or "hdd"
-  uint32_t replicas = 0;           // 0: the cluster's count
+  uint32_t replicas = 0;           // Zero means the cluster's replica count.
   uint64_t misplacedBytes = 0, underReplicatedBytes = 0;
-  bool isDefault = false;         // it stands for the files under no policy
-  std::optional<Cold> cold = {};  // none: it has no cold rule and no cold data
+  bool isDefault = false;         // This entry stands for the files under no policy.
+  std::optional<Cold> cold = {};  // Absent if the policy has no cold rule and no cold data.
 };
 
 struct Policies {
   uint64_t count = 0;
-  uint64_t misplacedBytes = 0, underReplicatedBytes = 0;  // of all files (J6)
-  bool scanned = false;                                   // otherwise these may be too low
-  std::vector<Policy> directories;                        // some: the most misplaced first
-  std::optional<Cold> cold = {};                          // of all live files
+  uint64_t misplacedBytes = 0, underReplicatedBytes = 0;  // Totals over all files (J6).
+  bool scanned = false;  // The block scan is complete. Otherwise the totals may be too low.
+  std::vector<Policy> directories;  // A selection, with the most misplaced data first.
+  std::optional<Cold> cold = {};    // Totals over all live files.
 };
 
 struct Session {
@@ -196,9 +200,9 @@ struct Session {
   bool attached = false;
   OpenEnum<SessionState> state;
   uint64_t leases = 0, pins = 0, locks = 0;
-  std::optional<std::string> version = {};  // of a mount that reports it
-  std::optional<uint32_t> recoveries = {};  // from crashes, if there were any
-  std::optional<uint64_t> calls = {};       // to this leader
+  std::optional<std::string> version = {};  // The program version, if the mount reports it.
+  std::optional<uint32_t> recoveries = {};  // The number of crash recoveries, if there were any.
+  std::optional<uint64_t> calls = {};       // The number of calls to this leader.
 };
 
 struct Counts {
@@ -224,32 +228,32 @@ struct Snapshots {
 struct Mirror {
   std::string path;
   uint64_t everySec = 0;
-  uint64_t lagSec = 0;    // the age of its data, or of the mirror while it has none
-  bool complete = false;  // it has a copy
+  uint64_t lagSec = 0;    // The age of the mirror's data, or of the mirror while it has none.
+  bool complete = false;  // The mirror has a complete copy.
   bool behind = false;
 };
 
 struct MirroredDirectory {
   std::string path;
-  std::string mirror;   // its id
-  uint64_t ageSec = 0;  // of the oldest snapshot that is held for it
+  std::string mirror;   // The mirror's id.
+  uint64_t ageSec = 0;  // The age of the oldest snapshot that is held for the mirror.
 };
 
 struct BackupJob {
   std::string path, name;
   uint64_t overdueSec = 0;
-  uint64_t ageSec = 0;     // of the last success, or of the first run
-  bool succeeded = false;  // ever
+  uint64_t ageSec = 0;     // The time since the last success, or else since the first run.
+  bool succeeded = false;  // The job has succeeded at least once.
   bool overdue = false;
 };
 
 struct SecuritySummary {
   OpenEnum<SecurityMode> mode = SecurityMode::OPEN;
-  bool exposed = false;  // other machines can reach it without authentication
+  bool exposed = false;  // Other machines can reach the cluster without authentication.
 };
 
 struct Backup {
-  uint64_t everySec = 0;  // 0: off
+  uint64_t everySec = 0;  // Zero means that backups are off.
   std::optional<std::string> newest;
   Timestamp time;
   std::vector<std::string> places;
@@ -259,12 +263,12 @@ struct Backup {
 struct Recall {
   uint64_t ino = 0;
   std::string path;
-  uint64_t holder = 0;  // a session
+  uint64_t holder = 0;  // The id of the session that holds the lease.
   std::string host, since;
   bool sent = false;
   std::string waitsFor, fencing;
   uint64_t waiters = 0;
-  uint32_t waitsForChain = 0;  // the one that `waitsFor` names
+  uint32_t waitsForChain = 0;  // The id of the chain that `waitsFor` names.
 };
 
 struct Cluster {
@@ -281,9 +285,11 @@ struct Cluster {
   std::optional<Chains> chains;
   uint64_t view = 0;
   Space space;
-  std::vector<ClassSpace> classes;   // those that have stores, SSDs first
-  std::optional<Policies> policies;  // none: there is none, and nothing is misplaced or cold
-  std::optional<Stripes> stripes;    // none: there is none
+  std::vector<ClassSpace> classes;  // The classes that have stores, SSDs first.
+  std::optional<Policies> policies;
+  // Absent if no policy exists, and nothing is misplaced or cold.
+
+  std::optional<Stripes> stripes;  // Absent if no stripe exists.
   std::vector<Session> sessions;
   std::optional<Counts> counts;
   std::optional<History> history;
@@ -303,12 +309,15 @@ struct Cluster {
 };
 
 std::string toJson(const Cluster& cluster);
-std::string startingJson(const std::string& name);  // until a name server has opened its metadata
+std::string startingJson(const std::string& name);
+// Returns the status that a name server reports until it has opened its metadata.
 
-// For --json. These work on a server's own text, so that keys which this version does not know survive. Keys come out sorted.
+// These serve --json. They work on a server's own text, so that keys which this version does not
+// know survive. Keys come out sorted.
 // REQUIRES: tryParse() accepts `json`.
 std::string withNotice(const std::string& json, const std::optional<Issue>& notice);
 std::string groupExcerpt(const std::string& json);
-std::string storesExcerpt(const std::string& json, NodeId only);  // zero: all
+std::string storesExcerpt(const std::string& json, NodeId only);
+// If `only` is zero, the excerpt has all stores.
 
 }  // namespace dfs::status

@@ -1,7 +1,8 @@
 #pragma once
 // Converts status structures to and from JSON. Private to this folder's sources.
 //
-// Each structure has one function `fields(io, value)`, which lists its keys in order for both directions:
+// Each structure has one function `fields(io, value)`, which lists its keys in order for both
+// directions:
 //
 //   io("key", member)               an empty optional is written as null
 //   io.optional("key", member)      ... is omitted
@@ -30,7 +31,8 @@ template <typename T, typename Struct>
 concept Is = std::same_as<std::remove_const_t<T>, Struct>;
 
 class JsonWriter {
-  // Gives the same text as dumped(), but builds no tree: a leader writes 60 values per store on its event loop.
+  // Produces the same text as dumped(), but builds no tree, because a leader writes 60 values per
+  // store on its event loop.
  public:
   enum class Layout { COMPACT, INDENTED };
 
@@ -98,13 +100,13 @@ class JsonWriter {
   void open(char bracket);
   void close(char bracket);
   void beginElement();
-  void beginMember(std::string_view key);  // REQUIRES: it needs no escaping
+  void beginMember(std::string_view key);  // REQUIRES: `key` needs no escaping.
   void breakLine();
 
   std::string text_;
   Layout layout_;
   size_t depth_ = 0;
-  bool empty_ = true;  // the innermost open object or array
+  bool empty_ = true;  // The innermost open object or array has no element yet.
 };
 
 class JsonReader {

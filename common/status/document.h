@@ -2,7 +2,8 @@
 // What all status documents share: enums that tolerate unknown values, and parsing.
 //
 // Readers may be older or newer than writers. Unknown keys are ignored, and a member whose key is
-// missing, null or of another type keeps its default. Strings hold raw bytes (common/text/name_text.h).
+// missing, null or of another type keeps its default. Strings hold raw bytes
+// (common/text/name_text.h).
 //
 // Thread: any; values only.
 
@@ -15,12 +16,14 @@ namespace dfs::status {
 inline constexpr uint32_t kSchema = 1;  // raised when a key changes its meaning, not for new keys
 
 using Timestamp = std::optional<std::string>;  // ISO 8601, UTC
-Timestamp timestamp(int64_t unixSec);          // none for 0
+Timestamp timestamp(int64_t unixSec);          // Returns nothing for 0.
 
-template <typename E> const char* enumName(E value);  // as in JSON; specialized for each enum
+template <typename E> const char* enumName(E value);
+// Returns the value's name in JSON. Each enum specializes this.
 
 template <typename E> class OpenEnum {
-  // A value of E, or one that only a newer version knows. That equals no E, but can be printed.
+  // A value of E, or a value that only a newer version knows. The latter equals no E, but can be
+  // printed.
  public:
   OpenEnum() = default;
   OpenEnum(E value) : name_(enumName(value)) {}
@@ -35,7 +38,7 @@ template <typename E> class OpenEnum {
 };
 
 template <typename Document> std::optional<Document> tryParse(const std::string& json);
-// None unless it is a JSON object.
+// Returns nothing unless the text is a JSON object.
 
 [[noreturn]] void throwMalformed();
 

@@ -1,5 +1,6 @@
 #pragma once
-// The reply to Admin.load: what the clients have done in about the last second. All figures are per second.
+// The reply to Admin.load: what the clients have done in about the last second. All figures are per
+// second.
 //
 // Thread: any; values only.
 
@@ -10,28 +11,28 @@
 namespace dfs::status {
 
 struct ProgramRates {
-  std::optional<uint32_t> uid;  // none: unknown, or several users
-  std::string program;          // empty: likewise
+  std::optional<uint32_t> uid;  // Absent if the user is unknown, or if there are several.
+  std::string program;          // Empty if the program is unknown, or if there are several.
   double operations = 0, bytesRead = 0, bytesWritten = 0;
 };
 
 struct ClientRates {
   std::string machine;
-  std::string what;  // its mount point or command
-  double calls = 0;  // to the name server, which counts these itself
+  std::string what;  // The client's mount point or command.
+  double calls = 0;  // Calls to the name server, which counts these itself.
   std::vector<ProgramRates> programs;
 };
 
 struct LimitRates {
-  std::optional<uint32_t> uid;  // none: it is a machine's
+  std::optional<uint32_t> uid;  // Absent if the limit applies to a machine.
   std::string machine;
-  uint64_t operations = 0, bytesRead = 0, bytesWritten = 0;  // 0: not limited
+  uint64_t operations = 0, bytesRead = 0, bytesWritten = 0;  // Zero means not limited.
 };
 
 struct ClusterLoad {
   uint32_t schema = kSchema;
-  std::vector<ClientRates> clients;  // those that are busy; the busiest first
-  uint64_t omitted = 0;              // further ones
+  std::vector<ClientRates> clients;  // The clients that are busy, the busiest first.
+  uint64_t omitted = 0;              // The number of further busy clients.
   std::vector<LimitRates> limits = {};
 };
 

@@ -1,5 +1,6 @@
 #pragma once
-// A mount's statistics: its page /status, and what `dfs stats` and `dfs why` read. Counters run from its start.
+// A mount's statistics: its page /status, and what `dfs stats` and `dfs why` read. The counters
+// start when the mount starts.
 //
 // Thread: any; values only.
 
@@ -14,10 +15,10 @@ struct ClientMetadata {
   std::string session;
   bool attached = true, leaseValid = false;
   uint64_t view = 0, calls = 0;
-  uint64_t fromMemory = 0;    // requests answered from the cache
-  uint64_t listedAhead = 0;   // directories that were fetched before a program listed them
-  uint64_t ahead = 0;         // changes acknowledged before the name server had them
-  uint64_t contradicted = 0;  // those of them that it decided differently
+  uint64_t fromMemory = 0;    // Requests answered from the metadata cache.
+  uint64_t listedAhead = 0;   // Directories that were fetched before a program listed them.
+  uint64_t ahead = 0;         // Changes acknowledged before the name server had them.
+  uint64_t contradicted = 0;  // Those changes that the name server then decided differently.
   uint64_t mutationsInFlight = 0;
   std::string trouble;
 };
@@ -27,26 +28,28 @@ struct ClientStorage {
 };
 
 struct ClientCache {
-  // On the client's disk.
+  // The cache on the client's disk.
   uint64_t bytes = 0, bytesMax = 0;
   uint64_t hitBytes = 0, missBytes = 0;
-  uint64_t queuedBytes = 0;   // of the misses: not written yet
-  uint64_t skippedBytes =
-      0;  // likewise: it was full, its disk fell behind, or no store validated it
+  uint64_t queuedBytes = 0;  // Missed bytes that are not yet written to the cache.
+  uint64_t skippedBytes = 0;
+  // Missed bytes that were not cached, because the cache was full, its disk fell behind, or no
+  // store validated them.
+
   uint64_t evictedBytes = 0;
   std::string trouble;
 };
 
 struct Client {
-  // The client library's part: Vfs::describe().
+  // The client library's part of the statistics, from Vfs::describe().
   ClientMetadata metadata;
   ClientStorage stores;
   std::optional<ClientCache> cache;
   std::string waitsFor;  // "chain 12"
   uint32_t waitsForChain = 0;
   uint64_t files = 0, dirtyFiles = 0, handles = 0;
-  uint64_t recoveries = 0;         // from crashes; it also survives remounts
-  std::vector<uint64_t> recalled;  // inodes
+  uint64_t recoveries = 0;  // The number of crash recoveries. The count also survives remounts.
+  std::vector<uint64_t> recalled;  // The inodes whose leases are being recalled.
 };
 
 struct LockHolder {
@@ -56,20 +59,26 @@ struct LockHolder {
 };
 
 struct PendingRequest {
-  std::string request;  // its kind
+  std::string request;  // The kind of request.
   int64_t thread = 0;
   uint64_t inode = 0, ms = 0;
-  std::optional<LockHolder> lockHolder = {};  // only under kLockHoldersName, for the asker's own
-  bool limited = false;                       // a load limit delays it
+  std::optional<LockHolder> lockHolder = {};
+  // Is reported only through the attribute kLockHoldersName, and only for the asking user's own
+  // requests.
+
+  bool limited = false;  // A load limit delays the request.
 };
 
 inline constexpr const char* kAllRequests = "all";
 
 struct Mount {
   uint32_t schema = kSchema;
-  std::map<std::string, uint64_t> requests;  // from the kernel: by kind, and kAllRequests
+  std::map<std::string, uint64_t> requests;
+  // The number of requests from the kernel by kind, and their total under kAllRequests.
+
   Client client;
-  std::vector<PendingRequest> waiting;  // oldest first, then the limited ones
+  std::vector<PendingRequest> waiting;
+  // The oldest come first, and those that a load limit delays come last.
 };
 
 std::string toJson(const Client& client);

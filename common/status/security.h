@@ -23,7 +23,7 @@ struct Machine {
   uint64_t sessions = 0;
   std::vector<std::string> stores;
 
-  // Its restrictions.
+  // The machine's restrictions.
   std::optional<std::string> path;
   bool readOnly = false, rootSquash = false;
   std::optional<std::string> user;  // "UID:GID"
@@ -33,14 +33,15 @@ struct Security {
   uint32_t schema = kSchema;
   OpenEnum<SecurityMode> mode;
   std::optional<Uuid> authority;
-  std::vector<std::string> keyless;  // "store store1 on host2"
-  uint64_t invitations = 0;          // that are open
+  std::vector<std::string> keyless;  // The programs without a key, like "store store1 on host2".
+  uint64_t invitations = 0;          // The number of open invitations.
   std::vector<Machine> machines;
 };
 
 std::string toJson(const Security& security);
 
 std::string machinesExcerpt(const std::string& json);
-// For --json: from a server's own text, so that unknown keys survive. REQUIRES: tryParse() accepts it.
+// Serves --json. It works on a server's own text, so that unknown keys survive.
+// REQUIRES: tryParse() accepts `json`.
 
 }  // namespace dfs::status

@@ -10,14 +10,14 @@ namespace dfs::status {
 
 struct DaemonScrub {
   uint64_t periodSec = 0;
-  int64_t beganSec = 0;  // Unix time; 0: never
+  int64_t beganSec = 0;  // Unix time. Zero means that no scrub has begun.
   uint64_t blocksRead = 0;
   int64_t lastEndedSec = 0;
 };
 
 struct DaemonChains {
   uint64_t serving = 0, syncing = 0, waiting = 0, head = 0, recovering = 0;
-  uint64_t bringingUp = 0;  // in which it resyncs another store
+  uint64_t bringingUp = 0;  // The chains in which this store resyncs another one.
 };
 
 struct StoreDaemon {
@@ -29,8 +29,8 @@ struct StoreDaemon {
   bool registered = false, mayServe = false;
   std::string version;
   uint64_t view = 0, viewSettled = 0;
-  std::string broken;   // the reason
-  std::string trouble;  // the last heartbeat error
+  std::string broken;   // Why the store is broken.
+  std::string trouble;  // The last heartbeat error.
   uint64_t bytes = 0, bytesFree = 0, blocks = 0, badBlocks = 0, lostBlocks = 0;
   DaemonScrub scrub;
   DaemonChains chains;

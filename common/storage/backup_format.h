@@ -18,9 +18,10 @@ inline constexpr size_t kLengthBytes = 4, kSumBytes = 8;
 uint64_t numberOf(Bytes littleEndian);
 
 Task<bool> readFrames(DiskFile& file, kj::Function<kj::Promise<void>(Bytes body)> take);
-// As isIntact(), and hands each verified frame to `take`.
+// Works like isIntact(), and also hands each verified frame to `take`.
 
 Task<bool> isIntact(kj::Own<DiskFile> file);
-// Reads it past the page cache, a frame at a time. False: it is unreadable, damaged or cut off.
+// Reads the file a frame at a time, bypassing the page cache. Returns false if it is unreadable,
+// damaged or truncated.
 
 }  // namespace dfs::backup_format

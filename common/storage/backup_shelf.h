@@ -1,10 +1,12 @@
 #pragma once
-// A directory of backups of the names: on a store, and where the administrator says.
+// A directory of metadata backups, on a store or in a place that the administrator has chosen.
 //
 // Thread: the loop's. Owner: the server; the Disk outlives it. Invariants:
 //   1. A file has the name of a backup only when all of it is on the disk.
-//   2. Older ones go only after that, and only those of the same cluster. Other files are left alone.
-//   3. One that fails verification is renamed to NAME.damaged, and deleted when the next one is whole.
+//   2. Older backups are deleted only after that, and only those of the same cluster. Other files
+//      are left alone.
+//   3. A backup that fails verification is renamed to NAME.damaged, and is deleted when the next
+//      backup is complete.
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
@@ -18,10 +20,11 @@ namespace dfs {
 inline constexpr const char* kStoreBackups = "backups";  // in a store's directory
 
 struct BackupName {
-  // names-CLUSTER-LEAP-INDEX-TIME.dump. Ordered by the cluster's history, so a clock that was wrong makes none the newest.
-  uint32_t cluster = 0;  // the first 8 digits of its uuid
+  // The file name is names-CLUSTER-LEAP-INDEX-TIME.dump. Names are ordered by recovery generation
+  // and log index first, so a wrong clock cannot make an old backup the newest.
+  uint32_t cluster = 0;  // The first 8 hexadecimal digits of the cluster's uuid.
   uint32_t leap = 0;
-  uint64_t index = 0;  // of the log
+  uint64_t index = 0;  // The log index.
   int64_t beganSec = 0;
   auto operator<=>(const BackupName&) const = default;  // NOLINT(modernize-use-nullptr)
 
@@ -39,11 +42,14 @@ class BackupShelf {
     std::vector<BackupName> whole, damaged;  // the oldest first
   };
   Task<Contents> contents();
-  Task<std::vector<BackupName>> list();     // the whole ones
-  Task<void> verify(uint32_t cluster = 0);  // reads those of that cluster; 0: all
+  Task<std::vector<BackupName>> list();  // Returns the complete, undamaged backups.
+  Task<void> verify(uint32_t cluster = 0);
+  // Reads and checks the backups of that cluster, or of all clusters if it is zero.
+
   Task<Errno> put(BackupName name, uint64_t offset, Bytes data, uint32_t kept);
-  // As NodeControl.keepBackup. NO_SPACE: it would take room that a store needs; STALE: this is not the next piece. After an error what
-  // was begun is gone. REQUIRES: `data` outlives it.
+  // Writes the next piece of a backup, as NodeControl.keepBackup describes. Fails with NO_SPACE if
+  // it would take room that a store needs, and with STALE if this is not the next piece. Any error
+  // but STALE removes the partial backup. REQUIRES: `data` outlives the call.
 
  private:
   Task<Errno> begin(BackupName name);
@@ -54,9 +60,9 @@ class BackupShelf {
   }
 
   Disk& disk_;
-  const std::string directory_;  // empty: the disk's own
+  const std::string directory_;  // Empty for the disk's top directory.
   FifoLock turn_;
-  BackupName name_;  // of the one that is being written
+  BackupName name_;  // The backup that is being written.
   std::string partPath_;
   kj::Own<DiskFile> part_;
   uint64_t written_ = 0, synced_ = 0;

@@ -1,10 +1,12 @@
 #pragma once
-// Room that is held for what must get through on a full disk (R5): the file `ballast` in the data directory.
+// Disk space that is reserved for the writes that must succeed on a full disk (R5). It is held by
+// the file `ballast` in the data directory.
 //
-// Most disks need no room for a write over bytes that are there, or into space that was allocated. Those that copy on write may, and
-// so may a quota; and then others rely on that write already. So it is tried until it gets through, and the ballast makes room for it.
+// On most file systems, an overwrite or a write into allocated space needs no room. With
+// copy-on-write or a quota it may, and by then others already rely on that write. So the write is
+// retried until it succeeds, and the ballast is released to make room for it.
 //
-// Thread: the loop's. Owner: whoever writes; outlives its writes.
+// Thread: the loop's. Owner: the component that writes. The ballast outlives the writes.
 
 #include "common/async/task.h"
 #include "common/base/env.h"
@@ -19,13 +21,18 @@ class Ballast {
   KJ_DISALLOW_COPY(Ballast);
 
   Task<void> hold();
-  // Takes its space if it has none and there is plenty. To be called now and then.
+  // Reserves the space if it is not reserved and the disk has plenty. Call it periodically.
+
   Task<void> drop();
-  // Gives it to whoever needs it now.
+  // Releases all the reserved space.
+
   Task<void> lend(uint64_t bytes);
-  // Gives up so much, which hold() takes back as soon as there is room for it.
+  // Releases `bytes` of the space, which hold() takes back as soon as there is room.
+
   kj::Promise<Errno> insist(kj::Function<kj::Promise<Errno>()> write);
-  // What `write` says in the end, which is not NO_SPACE: until there is room it waits.
+  // Calls `write`, and returns its first result other than NO_SPACE. On a full disk it releases the
+  // reserved space, and retries until there is room.
+
   bool insisting() const { return waiting_ > 0; }
 
  private:

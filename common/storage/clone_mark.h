@@ -1,6 +1,7 @@
 #pragma once
-// The empty file `cloned` in a data directory: another daemon was seen running with its identity (N11).
-// Its data is stale from then on, so it must not take over when that one restarts. PERSISTED.
+// The empty file `cloned` in a data directory records that another daemon was seen running with the
+// same identity (N11). This directory's data is stale from then on, so its daemon must not take
+// over when the other one restarts. PERSISTED.
 //
 // Thread: the loop's. The disk outlives the call.
 
@@ -11,7 +12,7 @@ namespace dfs {
 
 inline constexpr const char* kCloneMark = "cloned";
 
-Task<void> markAsClone(Disk& disk);     // then throws a sentence
-Task<void> refuseIfMarked(Disk& disk);  // throws that sentence
+Task<void> markAsClone(Disk& disk);  // Creates the mark, then throws with a message for the user.
+Task<void> refuseIfMarked(Disk& disk);  // Throws with the same message if the mark exists.
 
 }  // namespace dfs

@@ -1,6 +1,6 @@
 #pragma once
-// The exception for a file that does not hold what was written to it. Unlike a full disk or a missing permission, that is a reason to
-// replace the data from another machine.
+// The exception for a file that does not hold what was written to it. Unlike a full disk or a
+// missing permission, that is a reason to replace the data from another machine.
 //
 // Thread: any.
 
@@ -10,9 +10,10 @@
 namespace dfs {
 
 [[noreturn]] void throwDamaged(kj::StringPtr what, kj::StringPtr problem);
-// "WHAT is damaged: PROBLEM".
+// Throws with the message "WHAT is damaged: PROBLEM".
 
 bool isDamage(const kj::Exception& exception, kj::StringPtr what = "");
-// Whether throwDamaged() made it in this process, for something whose name ends in `what`.
+// Returns whether throwDamaged() threw the exception in this process, for something whose name ends
+// in `what`.
 
 }  // namespace dfs

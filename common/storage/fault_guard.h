@@ -1,6 +1,6 @@
 #pragma once
-// Turns a memory fault into a return value: reading a mapped file raises SIGBUS where the file was cut or a sector is unreadable.
-// Faults outside a guard are handled as before.
+// Turns a memory fault into a return value. Reading a mapped file raises SIGBUS where the file was
+// truncated or a sector is unreadable. Faults outside a guard go to the previous handler.
 //
 // Thread: any.
 
@@ -9,8 +9,8 @@
 namespace dfs {
 
 bool runGuarded(kj::FunctionParam<void()> work);
-// False if `work` was abandoned, by SIGBUS, SIGSEGV or abandonGuarded(). Its destructors do not run then, so it must own nothing, and
-// it must not throw.
+// Returns false if `work` was abandoned by SIGBUS, SIGSEGV or abandonGuarded(). No destructors run
+// in that case, so `work` must own nothing. It must not throw either.
 
 void abandonGuarded();
 // Leaves the innermost runGuarded() of this thread. Returns if there is none.

@@ -1,5 +1,6 @@
 #pragma once
-// A Disk that passes every call on: the base of those that change a few.
+// A Disk that forwards every call to another one. It is the base of classes that override a few
+// calls.
 //
 // Thread: the loop's. The other disk outlives it.
 

@@ -1,7 +1,8 @@
 #pragma once
-// A Kv that hands every call on to another one: for those that change a few of them.
+// A Kv that forwards every call to another one. It is the base of classes that override a few
+// calls.
 //
-// Thread, owner: as of any Kv.
+// Thread, owner: as for any Kv.
 
 #include "common/base/kv.h"
 

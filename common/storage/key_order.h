@@ -1,7 +1,8 @@
 #pragma once
 // The order of keys in a Kv: that of memcmp(), with a prefix before its extensions.
 //
-// Thread: any. Keys are short and mostly 64-bit numbers, so comparing words inline is cheaper than a call.
+// Thread: any. Keys are short and mostly 64-bit numbers, so comparing words inline is cheaper than
+// a call.
 
 #include <endian.h>
 

@@ -1,8 +1,8 @@
 #pragma once
-// Keeps the page sums in step with LMDB's commits, and keeps LMDB from copying a damaged page into a new one with a right sum.
-// common/README.md has the crash order.
+// Keeps the page checksums in step with LMDB's commits, and keeps LMDB from copying a damaged page
+// into a new one that would get a valid checksum. common/README.md has the crash ordering.
 //
-// Thread: the writer's. All functions throw as File's.
+// Thread: the writer's. All functions throw as those of File do.
 
 #include "common/storage/lmdb_snapshot.h"
 #include "common/storage/overlay_kv.h"
@@ -10,9 +10,11 @@
 namespace dfs::lmdb {
 
 kj::Own<Snapshot> openNewest(File& file);
-// The newest transaction, after bringing the sums up to it. Call it at the start and after each commit.
+// Brings the checksums up to the newest transaction, and returns a snapshot of that transaction.
+// Call it at startup and after each commit.
 
 void verifyBeforeCommit(Snapshot& newest, const KvDelta& delta);
-// Reads what LMDB will: the headers, the free list, and the pages of these keys.
+// Verifies the pages that LMDB will read to commit `delta`: the headers, the free list, and the
+// pages of the changed keys.
 
 }  // namespace dfs::lmdb

@@ -1,23 +1,24 @@
 #pragma once
-// The pages of an LMDB file, each verified whenever it is asked for: by its sum in PageSums or, where that is unknown, by its form.
-// Then its sum is known from there on.
+// The pages of an LMDB file. A page is verified at every access, by its checksum in PageSums. If
+// that is unknown, the page's structure is checked instead, and its checksum is recorded.
 //
-// Thread: any. Owner: the LMDB backing. All functions throw as throwDamaged() for what is wrong or unreadable.
+// Thread: any. Owner: the LMDB backing. All functions call throwDamaged() for data that is wrong or
+// unreadable.
 
 #include "common/storage/lmdb_format.h"
 #include "common/storage/page_sums.h"
 
 namespace dfs::lmdb {
 
-enum class Age : uint8_t {
-  OLD,
-  JUST_WRITTEN
-};  // the latter: the recorded sum is of an earlier page
+enum class Age : uint8_t { OLD, JUST_WRITTEN };
+// With JUST_WRITTEN, the recorded checksum is that of the page's earlier contents.
 
 class File {
  public:
   File(kj::StringPtr directory, kj::StringPtr name, bool readOnly);
-  // name: of the directory, for sentences. Unless readOnly, it makes an empty file if there is none.
+  // `name` is the directory's name in error messages. Unless `readOnly` is set, this creates an
+  // empty file if there is none.
+
   ~File();
   KJ_DISALLOW_COPY(File);
 
@@ -26,20 +27,26 @@ class File {
     Meta previous;
   };
   Metas readMetas() const;
-  // Also checks that the file is as long as they say.
+  // Also checks that the file is as long as the meta pages say.
 
   Page page(const Tree& tree, uint64_t number, unsigned height, Age age = Age::OLD,
             kj::byte* copy = nullptr);
-  // height 1: a leaf. With `copy`, of pageBytes(), the result lies there instead of in the mapping.
+  // A leaf has height 1. If `copy` is given, it must have pageBytes() bytes, and the result points
+  // there instead of into the mapping.
+
   Bytes value(const Tree& tree, Node node, Age age = Age::OLD);
 
   [[noreturn]] void damaged(kj::StringPtr problem) const;
   [[noreturn]] void damaged(uint64_t page, kj::StringPtr problem) const;
 
   uint64_t fileBytes() const;
-  size_t mapBytes() const { return map_.size(); }  // a second mapping of this size had room
+  size_t mapBytes() const { return map_.size(); }
+  // The address space had room for a second mapping of this size.
+
   size_t pageBytes() const { return pageBytes_; }
-  void setPageBytes(size_t bytes) { pageBytes_ = bytes; }  // before the first page is read
+  void setPageBytes(size_t bytes) { pageBytes_ = bytes; }
+  // Call this before the first page is read.
+
   PageSums& sums() { return sums_; }
 
  private:

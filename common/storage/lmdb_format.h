@@ -1,7 +1,8 @@
 #pragma once
-// The layout of an LMDB file (data version 1, 64 bits, little-endian), as far as DFS uses it: no duplicate keys.
+// The layout of an LMDB file (data version 1, 64 bits, little-endian), as far as DFS uses it. DFS
+// has no duplicate keys.
 //
-// Thread: any; views of bytes that somebody else owns.
+// Thread: any. The structures are views of bytes that they do not own.
 
 #include "common/base/kv.h"
 
@@ -36,9 +37,9 @@ inline std::string_view ordered(Bytes key) {
 
 struct Tree {
   uint8_t id = 0;
-  unsigned depth = 0;  // 1: the root is a leaf
+  unsigned depth = 0;  // At depth 1 the root is a leaf.
   uint64_t root = kNoPage;
-  uint64_t lastPage = 0;  // of the file, in the transaction that has this tree
+  uint64_t lastPage = 0;  // The file's last page, in the transaction that has this tree.
 };
 
 struct Node {
@@ -46,8 +47,10 @@ struct Node {
 
   uint16_t flags() const { return load<uint16_t>(at + 4); }
   Bytes key() const { return {at + kNodeHeaderBytes, load<uint16_t>(at + 6)}; }
-  uint64_t child() const { return load<uint32_t>(at) | uint64_t(flags()) << 32; }  // of a branch
-  // Of a leaf:
+  uint64_t child() const { return load<uint32_t>(at) | uint64_t(flags()) << 32; }
+  // Only for a node of a branch page.
+
+  // The rest is only for a node of a leaf page.
   size_t valueBytes() const { return load<uint32_t>(at); }
   bool overflows() const { return (flags() & kOverflowNode) != 0; }
   Bytes inlineValue() const { return {key().end(), valueBytes()}; }
@@ -68,7 +71,8 @@ struct Page {
   }
   Node node(unsigned i) const { return {bytes.begin() + offset(i)}; }
   std::string_view key(unsigned i) const { return ordered(node(i).key()); }
-  unsigned firstKey() const { return kind() == kBranchPage ? 1 : 0; }  // a branch's first has none
+  unsigned firstKey() const { return kind() == kBranchPage ? 1 : 0; }
+  // Returns the index of the first node with a key. The first node of a branch page has none.
 };
 
 struct Meta {
@@ -81,14 +85,16 @@ struct Meta {
   Bytes mainTree() const { return {bytes + 88, kTreeRecordBytes}; }
   uint64_t lastPage() const { return load<uint64_t>(bytes + 136); }
   uint64_t txn() const { return load<uint64_t>(bytes + 144); }
-  uint64_t sum() const;  // of the trees and the last page
+  uint64_t sum() const;  // Returns a checksum of the tree records and of the last page's number.
 };
 
 Tree treeOf(uint8_t id, Bytes record, uint64_t lastPage);
 
-// What can be told of a page without its checksum. These accept any bytes.
+// These check what can be checked without a page's checksum. They accept any bytes.
 bool isWellFormed(const Tree& tree, const Page& page);
-// A branch or leaf: its nodes fill it exactly, its keys ascend, and its inline values are well formed.
+// Checks a branch or leaf page: its nodes fill it exactly, its keys ascend, and its inline values
+// are well formed.
+
 bool isWellFormed(const Tree& tree, Bytes key, Bytes value);
 
 }  // namespace dfs::lmdb

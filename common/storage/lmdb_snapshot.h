@@ -1,9 +1,11 @@
 #pragma once
-// Reads one transaction of an LMDB file through verified pages alone. LMDB's own reader trusts every page, so it would take a damaged
-// key for a missing one, or crash.
+// Reads one transaction of an LMDB file through verified pages alone. LMDB's own reader trusts
+// every page, so it would take a damaged key for a missing one, or crash.
 //
-// Thread: one at a time. Owner: the LMDB backing; the file outlives it, and it outlives its cursors. All functions throw as File's.
-// REQUIRES: at most one later transaction has begun, for the one after that reuses its pages.
+// Thread: one at a time. Owner: the LMDB backing. The file outlives the snapshot, and the snapshot
+// outlives its cursors. All functions throw as those of File do.
+// REQUIRES: at most one later transaction has begun, because the one after that reuses the
+// snapshot's pages.
 
 #include "common/storage/key_order.h"
 #include "common/storage/lmdb_file.h"
@@ -21,7 +23,9 @@ class Snapshot {
 
   const Meta& meta() const { return meta_; }
   const Tree& tree(uint8_t id) const { return trees_[id]; }
-  uint8_t tables() const { return tables_; }  // older files have fewer; the others are empty
+  uint8_t tables() const { return tables_; }
+  // Older files have fewer tables. The missing ones read as empty.
+
   File& file() { return file_; }
 
  private:
@@ -33,18 +37,18 @@ class Snapshot {
   const Meta meta_;
   uint8_t tables_ = 0;
   std::array<Tree, kTrees> trees_;
-  std::array<Copy, 512>
-      branches_;  // verified copies, by page number: most are read again and again
+  std::array<Copy, 512> branches_;
+  // Verified copies of branch pages, by page number. Most are read again and again.
 };
 
 class Cursor final : public KvCursor {
  public:
   Cursor(Snapshot& snapshot, uint8_t tree);
 
-  void seek(Bytes key);  // to the first key that is not less
-  bool find(Bytes key);  // false: it is not there, and the position is undefined
+  void seek(Bytes key);  // Moves to the first key that is not less than `key`.
+  bool find(Bytes key);  // Returns false if the key is absent. The position is then undefined.
   void verifyForWrite(Bytes key, bool erases);
-  // Reads the pages that LMDB will read for that change.
+  // Reads, and so verifies, the pages that LMDB will read to write or erase that key.
 
   bool valid() override { return !path_.empty(); }
   Bytes key() override { return node().key(); }
@@ -55,8 +59,10 @@ class Cursor final : public KvCursor {
   struct Level {
     Page page;
     unsigned at = 0;
-    Snapshot::Copy copy = {};              // of a branch
-    std::string_view low = {}, high = {};  // its keys are in [low, high); empty: no bound
+    Snapshot::Copy copy = {};  // Holds the bytes of a branch page.
+    std::string_view low = {}, high = {};
+    // The page's keys are in [low, high). An empty bound means that there is none.
+
     bool covers(std::string_view key) const {
       return compareKeys(key, low) >= 0 && (high.empty() || compareKeys(key, high) < 0);
     }

@@ -1,9 +1,12 @@
 #pragma once
-// The file `data.sums`: a checksum for each page of the LMDB file beside it, and the transaction up to which they are complete.
-// Kept apart from the pages, they also expose a page that is intact but old.
+// The file `data.sums` has a checksum for each page of the LMDB file beside it, and names the
+// transaction up to which the checksums are complete. Since they are kept apart from the pages,
+// they also expose a page that is intact but old.
 //
-// PERSISTED, format 1 (common/README.md). Thread: any, for different pages; setPosition() and forget() from one.
-// Invariant: nothing here fails. What cannot be read, or is damaged, is unknown; what cannot be written makes everything unknown.
+// PERSISTED, format 1 (common/README.md).
+// Thread: any, for different pages. Only one thread may call setPosition() and forget().
+// Invariant: no method fails. A checksum that is unreadable or damaged is unknown. If a checksum
+// cannot be replaced, all of them become unknown.
 
 #include <kj/io.h>
 #include <kj/string.h>
@@ -26,13 +29,15 @@ class PageSums {
   ~PageSums();
   KJ_DISALLOW_COPY(PageSums);
 
-  std::optional<uint64_t> get(uint64_t page) const;  // the bits of kSumMask
-  void add(uint64_t page, uint64_t sum);             // of a page whose sum is unknown
-  void replace(uint64_t page, uint64_t sum);         // of one that was written anew
+  std::optional<uint64_t> get(uint64_t page) const;  // Returns only the bits in kSumMask.
+  void add(uint64_t page, uint64_t sum);
+  // Records the checksum of a page that had no known checksum.
+
+  void replace(uint64_t page, uint64_t sum);  // Records the checksum of a page that was rewritten.
 
   std::optional<Position> position() const;
-  void setPosition(Position position);  // syncs the sums first
-  void forget();                        // durably: all sums and the position
+  void setPosition(Position position);  // Syncs the checksums first.
+  void forget();                        // Durably discards all checksums and the position.
 
  private:
   bool write(uint64_t offset, const void* data, size_t bytes);

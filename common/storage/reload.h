@@ -1,6 +1,7 @@
 #pragma once
-// Makes reads of a file show what the disk has (Y12). After a failed write-back Linux keeps the pages, marks them clean and reports the
-// error once, perhaps to a process that is gone. So whatever an earlier process has written in place is reloaded before it is trusted.
+// Makes reads of a file return what is on the disk (Y12). After a failed write-back Linux keeps the
+// pages, marks them clean and reports the error once, perhaps to a process that is gone. So
+// whatever an earlier process has written in place is reloaded before it is trusted.
 //
 // Thread: the loop's.
 
@@ -10,10 +11,12 @@
 namespace dfs {
 
 Task<Errno> reload(DiskFile& file);
-// Syncs it, so that a killed process loses nothing, and evicts its pages. An earlier write that has failed is no error here: it is
-// missing, as after a power cut. IO: syncs go on failing. The file outlives the call.
+// Syncs the file, so that the writes of a killed process are not lost, and evicts its pages. An
+// earlier write that has failed is not an error here: its data is missing, as after a power cut.
+// Fails with IO if syncs keep failing. The file must outlive the call.
 
 Task<Outcome<kj::Own<DiskFile>>> openReloaded(Disk& disk, kj::StringPtr name);
-// An existing file. Errors as Disk::open(). A disk that cannot sync is still read; the first write finds out.
+// Opens and reloads an existing file. The errors are those of Disk::open(). A disk that cannot sync
+// is still read, and the first write detects the fault.
 
 }  // namespace dfs

@@ -11,11 +11,13 @@
 namespace dfs {
 
 Task<Errno> replaceFile(Disk& disk, std::string name, std::string draft, std::string contents);
-// Writes `draft`, which is in the same directory, and renames it, durably. A crash or an error leaves the old contents or the new
-// ones, and perhaps the draft. Err: NO_SPACE, IO.
+// Writes the file `draft`, which must be in the same directory, and durably renames it to `name`. A
+// crash or an error leaves the old contents or the new ones, and perhaps the draft. Fails with
+// NO_SPACE or IO.
 
 Task<Errno> overwriteRecord(Disk& disk, std::string name, kj::ArrayPtr<const kj::byte> record);
-// Writes a record of at most one sector to the start of that file, and syncs it, but not the directory. It is padded with zeros to a
-// page: btrfs keeps a shorter file in its metadata, and would need room for each overwrite (R5). Err: NO_SPACE, IO.
+// Writes a record of at most one sector to the start of the file, and syncs the file but not its
+// directory. The record is padded with zeros to a page, because btrfs keeps a shorter file in its
+// metadata, and would need room for each overwrite (R5). Fails with NO_SPACE or IO.
 
 }  // namespace dfs

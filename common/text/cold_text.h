@@ -1,5 +1,5 @@
 #pragma once
-// Cold rules and their figures, for people.
+// Formats cold rules and their statistics for people.
 //
 // Thread: any.
 
@@ -8,7 +8,7 @@
 namespace dfs {
 
 std::string coldRuleText(ColdRule rule);  // "4+2 after 30d", "hdd at once", "off"
-std::string coldCountsText(
-    const ColdCounts& counts);  // "3.0 GiB cold, 1.5 GiB saved, 8.0 MiB waiting"
+std::string coldCountsText(const ColdCounts& counts);
+// Returns a text like "3.0 GiB cold, 1.5 GiB saved, 8.0 MiB waiting".
 
 }  // namespace dfs

@@ -10,7 +10,8 @@
 
 namespace dfs {
 
-// Both accept a trailing "/s", and give 0 for "none". Nothing: the text has none of these forms.
+// Both parsers accept a trailing "/s", and return 0 for "none". They return nothing if the text has
+// none of the listed forms.
 std::optional<uint64_t> parseOperationRate(std::string_view text);
 inline constexpr const char* kOperationRateForms = "a whole number from 1, like 500 or 2k, or none";
 std::optional<uint64_t> parseByteRate(std::string_view text);

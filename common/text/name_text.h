@@ -1,5 +1,6 @@
 #pragma once
-// Names are bytes: any but NUL, and '/' in a file's. Here they become text, wherever people or programs read them.
+// Converts names to text for people and programs. A name may hold any bytes except NUL, and a file
+// name cannot hold '/' either.
 //
 // Thread: any; values only.
 
@@ -11,16 +12,19 @@
 namespace dfs {
 
 std::string shown(std::string_view text);
-// For a terminal, a table, a log: on one line, without colours and the like, whatever names it holds. What is no UTF-8 and what
-// is no character to be seen (control characters, those that end or turn lines) becomes \xHH for each byte; all else stays. Text
-// out of JSON may be given as it stands there.
+// Escapes the text for a terminal, table or log, so that it stays on one line and carries no
+// control sequences. Each byte of invalid UTF-8 or of an invisible character (control characters,
+// line separators, direction marks) becomes \xHH. Everything else is unchanged. A string from JSON
+// may be passed in the encoding that dumped() gives it.
 
-// JSON is UTF-8. In it each byte of a string that is no part of valid UTF-8 is the character U+EF00 + byte (U+EF80 to U+EFFF), and so
-// are the bytes of those characters themselves: so every string can be had back, and all others are as they are.
+// These serialize JSON, which must be UTF-8. Each byte of a string that is not part of valid UTF-8
+// becomes the character U+EF00 + byte (U+EF80 to U+EFFF), and so do the bytes of those characters
+// themselves. So every string can be recovered, and other strings are unchanged.
 std::string dumped(nlohmann::json json, int indent = -1);
 std::string dumped(nlohmann::ordered_json json, int indent = -1);
 
 nlohmann::json parsed(const std::string& text);
-// With the bytes back in all strings. is_discarded() if it is no JSON.
+// Parses JSON, and restores the original bytes of all strings. If the text is not JSON, the result
+// is_discarded().
 
 }  // namespace dfs

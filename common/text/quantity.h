@@ -1,5 +1,6 @@
 #pragma once
-// Sizes and durations as they come from documents and from lists saved on Windows.
+// Helpers for parsing sizes and durations that were copied from documents, or from lists saved on
+// Windows.
 //
 // Thread: any.
 

@@ -1,5 +1,5 @@
 #pragma once
-// Words for a POSIX shell.
+// Quotes words for a POSIX shell.
 //
 // Thread: any.
 
@@ -7,7 +7,7 @@
 
 namespace dfs {
 
-inline std::string shellQuoted(const std::string& word) {  // any bytes but NUL
+inline std::string shellQuoted(const std::string& word) {  // Accepts any bytes but NUL.
   std::string quoted = "'";
   for (char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
   return quoted + "'";

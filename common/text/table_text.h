@@ -12,9 +12,10 @@ namespace dfs {
 using Cells = std::vector<std::string>;
 
 std::string tableText(std::vector<Cells> rows, size_t numbers = SIZE_MAX);
-// In columns; that of `numbers` is flush right. An empty cell is "-".
+// Lays the rows out in columns. The column with the index `numbers` is aligned to the right. An
+// empty cell is shown as "-".
 
-// For rows that are printed as they come. `text` must have gone through shown().
+// These are for rows that are printed as they come. `text` must have gone through shown().
 std::string alignLeft(const std::string& text, size_t columns);
 std::string alignRight(const std::string& text, size_t columns);
 
