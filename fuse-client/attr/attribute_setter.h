@@ -1,5 +1,5 @@
 #pragma once
-// setattr: mode, owner, times and truncation.
+// Implements setattr: changes of mode, owner and times, and truncation.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -23,7 +23,7 @@ class AttributeSetter {
 
   kj::Promise<Outcome<Attr>> setattr(InodeId ino, SetAttr set, kj::Maybe<FileHandle> handle,
                                      Caller caller);
-  // As Vfs::setattr. Runs to its end even if the promise is dropped.
+  // Implements Vfs::setattr. It runs to its end even if the promise is dropped.
 
  private:
   using Which = PendingIo::Which;
@@ -32,7 +32,8 @@ class AttributeSetter {
   Task<Outcome<Attr>> maybeBeforeWrite(InodeId ino, SetAttr set, Caller caller);
   Task<Outcome<Attr>> cutAfterWrite(kj::Own<File> file, kj::Own<Growth> growth, SetAttr set,
                                     bool openForWrite, Caller caller);
-  // The truncation that follows a failed O_DIRECT write: the kernel's, or one that the program makes itself.
+  // Handles the truncation that follows a failed O_DIRECT write. It may come from the kernel, or
+  // from the program itself.
 
   KernelCache& kernel_;
   Mutations& mutations_;

@@ -1,5 +1,6 @@
 #pragma once
-// Changes a file's size: for truncate(2), and to roll back a call that failed after extending the file.
+// Changes a file's size, for truncate(2) and to roll back a call that failed after extending the
+// file.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -17,10 +18,12 @@ class Truncator {
 
   Task<Outcome<Attr>> resize(kj::Own<File> file, SetAttr set, bool openForWrite, Caller caller,
                              kj::Own<Growth> undoes = {});
-  // undoes: AGAIN if somebody else has changed the file meanwhile.
+  // If `undoes` is given, fails with AGAIN if another call has changed the file since that growth.
 
-  // For the truncation that follows a failed O_DIRECT write (V10).
-  Task<bool> isProgramsCut(kj::Own<File> file, uint64_t size, int32_t tid);  // false: the kernel's
+  // These two handle the truncation that follows a failed O_DIRECT write (V10).
+  Task<bool> isProgramsCut(kj::Own<File> file, uint64_t size, int32_t tid);
+  // Returns true if the program has asked for the truncation, and false if the kernel has.
+
   Task<Outcome<Attr>> undoWrite(kj::Own<File> file, kj::Own<Growth> growth, SetAttr set);
 
  private:

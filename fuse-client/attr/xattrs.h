@@ -1,5 +1,6 @@
 #pragma once
-// Extended attributes, ACLs among them. They are cached with the inode's attributes (M9); under the lease it is known if a file has none.
+// Extended attributes, including ACLs. They are cached with the inode's attributes (M9). While the
+// mount holds a file's lease, it also knows if the file has none.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -20,7 +21,7 @@ class Xattrs {
          MetadataClient& metadata, FileTable& files, FileLeases& leases, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Xattrs);
 
-  // As the Vfs's. Changes run to their end even if the promise is dropped.
+  // These implement the calls of Vfs. Changes run to their end even if the promise is dropped.
   kj::Promise<Errno> set(InodeId ino, std::string name, kj::Array<kj::byte> value,
                          Vfs::Replace replace, Caller caller);
   kj::Promise<Errno> remove(InodeId ino, std::string name, Caller caller);
@@ -28,14 +29,16 @@ class Xattrs {
   bool isKnownToLackAcls(InodeId ino);
   kj::Promise<Outcome<std::vector<std::string>>> list(InodeId ino, const Caller& caller);
 
-  Task<Outcome<kj::Array<kj::byte>>> fetch(InodeId ino, std::string name);  // always an RPC
-  Task<Outcome<Acl>> accessAclOf(Attr attr);                                // empty: it has none
+  Task<Outcome<kj::Array<kj::byte>>> fetch(InodeId ino, std::string name);  // Always makes an RPC.
+  Task<Outcome<Acl>> accessAclOf(Attr attr);  // Returns an empty ACL if the inode has none.
 
  private:
   kj::Promise<Outcome<kj::Array<kj::byte>>> cachedOrFetched(InodeId ino, std::string name);
   Task<Outcome<kj::Array<kj::byte>>> getAclForKernel(InodeId ino, std::string name);
   Task<Outcome<kj::Array<kj::byte>>> getCapabilityForWrite(kj::Own<File> file);
-  bool isWatched(InodeId ino);  // another mount cannot change it without telling this one
+  bool isWatched(InodeId ino);
+  // Returns whether this mount would be told before another mount changes the inode.
+
   Task<Errno> change(InodeId ino, Mutations::Fill fill);
   Task<Outcome<std::vector<std::string>>> fetchList(InodeId ino, bool trusted);
 

@@ -1,9 +1,12 @@
 #pragma once
-// The Vfs: owns the client's objects, wires them together, and dispatches each call to one of them. It applies the mount's options (`ro`,
-// `soft`), and sends calls on inodes below `.snap` to history. Nothing refers back to it, and only client.cc includes this.
+// The implementation of Vfs. It owns the client's objects, wires them together, and dispatches each
+// call to one of them. It applies the mount's options (`ro`, `soft`), and routes calls on inodes
+// below `.snap` to the history objects. Nothing refers back to it, and only client.cc includes this
+// header.
 //
 // Thread: the loop's. Owner: whoever called newVfs.
-// Invariant: each member uses only those declared before it, apart from tasks_ and the listeners that are set after construction.
+// Invariant: each member uses only those declared before it, apart from tasks_ and the listeners
+// that are set after construction.
 
 #include "common/async/background_tasks.h"
 #include "fuse-client/client/client_lifecycle.h"
@@ -150,10 +153,13 @@ class Client final : public Vfs {
   template <typename T>
   Task<T> changeSnap(InodeId ino, Caller caller, kj::Function<kj::Promise<T>(InodeId)> change,
                      StoredSnaps::Cause cause = StoredSnaps::Cause::NEW_ENTRY);
-  // Makes a `.snap` placeholder a real directory, and calls `change` with that. RO_FS for anything else in history.
+  // Turns a `.snap` placeholder into a real directory, and calls `change` with that directory.
+  // Fails with RO_FS for any other inode in history.
+
   BlockSource& blockSource();
-  bool mayShowHistory(InodeId directory,
-                      const std::string& name) const;  // `.snap`, or a name in it
+  bool mayShowHistory(InodeId directory, const std::string& name) const;
+  // Returns whether the entry is `.snap`, or a name in a stored `.snap` directory.
+
   Task<Errno> finishRenameNearHistory(kj::Promise<Errno> renamed, EntryName from, EntryName to);
   kj::Promise<Errno> remove(InodeId parent, std::string name, bool directory, Caller caller,
                             Precondition precondition);
@@ -167,7 +173,7 @@ class Client final : public Vfs {
   StorageClient storage_;
   KernelCache kernel_;
   // disk_cache/
-  std::unique_ptr<DiskCache> diskCache_;  // both null without one
+  std::unique_ptr<DiskCache> diskCache_;  // This and cachedReader_ are null without a disk cache.
   std::unique_ptr<CachedReader> cachedReader_;
   // meta/
   LeaseRegistry leaseRegistry_;
@@ -245,8 +251,8 @@ class Client final : public Vfs {
   SessionEvents events_;
   ClientTransfer transfer_;
   ClientLifecycle lifecycle_;
-  BackgroundTasks tasks_{
-      "background work of the client failed"};  // shared, so it is destroyed first
+  BackgroundTasks tasks_{"background work of the client failed"};
+  // The other members share this task set, so it is destroyed first.
 };
 
 }  // namespace dfs

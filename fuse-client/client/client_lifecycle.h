@@ -1,8 +1,10 @@
 #pragma once
-// Start-up and shutdown of the client: opens the session and finds the mount's root; saves everything and closes the session.
+// Starts and stops the client. Startup opens the session and finds the mount's root. Shutdown saves
+// everything and closes the session.
 //
 // Thread: the loop's. Owner: Client; the parts outlive it.
-// Invariant: a shutdown ends the session even if something could not be saved, and throws afterwards.
+// Invariant: a shutdown ends the session even if something could not be saved, and throws
+// afterwards.
 
 #include "fuse-client/client/client_transfer.h"
 #include "fuse-client/client/housekeeper.h"
@@ -36,25 +38,28 @@ class ClientLifecycle {
     ClientTransfer& transfer;
     Recovery& recovery;
     kj::TaskSet& tasks;
-    DiskCache* diskCache;  // null: there is none
+    DiskCache* diskCache;  // Null if there is no disk cache.
   };
   explicit ClientLifecycle(const Parts& parts) : parts_(parts) {}
   KJ_DISALLOW_COPY(ClientLifecycle);
 
-  kj::Promise<void> start();  // as Vfs::attach; a restored client only resumes
+  kj::Promise<void> start();  // Implements Vfs::attach. A restored client only resumes.
   bool isIdle();
-  Task<Errno> saveOwnChanges(uint64_t stallMsMax);  // as in Vfs
+  Task<Errno> saveOwnChanges(uint64_t stallMsMax);  // Implements Vfs::saveOwnChanges.
   kj::Promise<void> syncAll();
-  Task<void> stop();  // as Vfs::detach
+  Task<void> stop();  // Implements Vfs::detach.
 
  private:
   Task<void> startFresh();
   Task<void> enterSubtree();
   Task<void> findRoot();
   kj::Promise<void> unlessLockedOut(kj::Promise<void> saving);
-  // Throws if a lockout leaves something unsaved.
-  Task<Errno> saveUnsaved(
-      std::shared_ptr<uint64_t> progressMs);  // sets it to bootMs after each file
+  // Waits for `saving`, unless the client is locked out of the cluster. Throws if the lockout
+  // leaves something unsaved.
+
+  Task<Errno> saveUnsaved(std::shared_ptr<uint64_t> progressMs);
+  // Sets `*progressMs` to the current bootMs after each file.
+
   Task<void> saveBeforeEnd();
   Task<void> endSession();
 

@@ -1,5 +1,6 @@
 #pragma once
-// StateTransfer: decides when the client is at rest, and has each part save and restore itself.
+// Implements StateTransfer. It decides when the client is quiescent, and has each part save and
+// restore its own state.
 //
 // Thread: the loop's. Owner: Client; the parts outlive it.
 
@@ -41,9 +42,9 @@ class ClientTransfer final : public StateTransfer {
   explicit ClientTransfer(const Parts& parts) : parts_(parts) {}
   KJ_DISALLOW_COPY(ClientTransfer);
 
-  bool isLeaving() const { return isLeaving_; }  // from prepare() until cancel()
+  bool isLeaving() const { return isLeaving_; }  // True from prepare() until cancel().
   bool wasRestored() const { return wasRestored_; }
-  void resume();  // then, once there is a kernel
+  void resume();  // Continues after restore(). Call it once the kernel is connected.
 
   kj::Promise<void> prepare() override;
   void cancel() override;
@@ -55,7 +56,7 @@ class ClientTransfer final : public StateTransfer {
   void recordIn(Recorder recorder) override;
 
  private:
-  kj::Promise<void> commitDirtyFiles();  // they go on if it is dropped
+  kj::Promise<void> commitDirtyFiles();  // The commits go on if the promise is dropped.
   void restoreAfterCrash(schema::ClientState::Reader from);
 
   const Parts parts_;

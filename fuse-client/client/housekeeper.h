@@ -1,5 +1,6 @@
 #pragma once
-// Periodic work: publishes dirty files in time (Y4), releases idle leases and read-ahead, and evicts the state of unused files.
+// The client's periodic work. It commits dirty files in time (Y4), releases idle leases and
+// read-ahead, and evicts the state of unused files.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -22,9 +23,10 @@ class Housekeeper {
               JournalBudget& journals, uint64_t memoryBytes);
   KJ_DISALLOW_COPY(Housekeeper);
 
-  Task<void> run();  // for ever
+  Task<void> run();  // Never resolves.
   void setCommitsClosedFiles(bool commits) { commitsClosedFiles_ = commits; }
-  // If set, each sweep commits all closed files together, so each within a second of its close (Y5).
+  // If this is set, each sweep commits all closed files together, so that every file is committed
+  // within a second of its close (Y5).
 
  private:
   void sweep();

@@ -1,6 +1,7 @@
 #pragma once
-// On a restricted machine, refuses at open() what the servers would refuse at a later read or write.
-// The kernel has checked the local user; the servers check the one that it is mapped to (A17, A18).
+// On a restricted machine, refuses at open() what the servers would refuse at a later read or
+// write. The kernel has checked the local user, but the servers check the user that it is mapped to
+// (A17, A18).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -15,14 +16,17 @@ class OpenRights {
   OpenRights(Session& session, InodeRouter& router, Privileges& privileges)
       : session_(session), router_(router), privileges_(privileges) {}
 
-  bool applies(int flags, const Caller& caller) const;  // otherwise check() would say OK
+  bool applies(int flags, const Caller& caller) const;
+  // If this returns false, check() would succeed.
+
   Task<Errno> check(InodeId ino, int flags, Caller caller);
-  // ACCESS: the mapped user may not. PERM: it would write a file with capabilities, or as root one with
-  // set-id bits. For another user it clears these bits.
+  // Fails with ACCESS if the mapped user lacks permission. Fails with PERM on opening for writing a
+  // file with capabilities or, as root, a file with set-id bits. For any other user it clears those
+  // bits.
 
  private:
-  std::optional<Caller> mapped(
-      const Caller& caller) const;  // none: the servers see the caller as it is
+  std::optional<Caller> mapped(const Caller& caller) const;
+  // Returns the user that the servers see, or nothing if they see the caller unchanged.
 
   Session& session_;
   InodeRouter& router_;

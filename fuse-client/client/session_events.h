@@ -1,5 +1,6 @@
 #pragma once
-// Passes the Session's events and the name server's callbacks on to the objects that they concern, in the right order.
+// Passes the Session's events and the name server's callbacks on to the objects that they concern,
+// in the right order.
 //
 // Thread: the loop's. Owner: Client.
 

@@ -1,5 +1,5 @@
 #pragma once
-// What `dfs stats` and `dfs why` read of a client.
+// The client's statistics, which `dfs stats` and `dfs why` read.
 //
 // Thread: the loop's.
 

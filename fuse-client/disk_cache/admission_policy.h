@@ -1,7 +1,9 @@
 #pragma once
-// Whether a full cache takes a range that has missed, at the cost of its least recently used segment. Taking everything would leave
-// nothing to hit in repeated scans of more than the cache holds. So a range must have missed three times since that segment was last used,
-// unless the segment is idle anyway. Twice, as in LIRS (Jiang and Zhang 2002), also happens between two passes in random order.
+// Decides whether a full cache admits a range that has missed, at the cost of its least recently
+// used segment. Admitting everything would leave no hits in repeated scans of more data than the
+// cache holds. So a range must have missed three times since that segment was last used, unless the
+// segment is idle anyway. Two misses, as in LIRS (Jiang and Zhang 2002), are too few, because they
+// also occur between two passes in random order.
 //
 // Thread: the loop's. Owner: SegmentStore. Nothing but speed depends on it.
 
@@ -19,16 +21,16 @@ class AdmissionPolicy {
 
   void noteHit(uint64_t bytes) { hitBytes_ += bytes; }
   bool admits(BlockRange range, const Segment& victim, uint64_t now, uint32_t nowSec);
-  // now: CacheIndex::now().
+  // `now` is a value of CacheIndex::now().
 
  private:
   struct Miss {
     uint64_t key = 0;
-    uint64_t at = 0, before = 0;  // its last two
+    uint64_t at = 0, before = 0;  // The times of the range's last two misses.
   };
 
   const size_t missesMax_;
-  std::vector<Miss> misses_;  // by hash; a collision forgets one
+  std::vector<Miss> misses_;  // Indexed by the range's hash. A collision replaces the older entry.
   uint64_t hitBytes_ = 0, missBytes_ = 0;
 };
 

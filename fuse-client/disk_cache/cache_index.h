@@ -1,8 +1,9 @@
 #pragma once
-// The segments of a disk cache in the order of their use, and where each cached range of a block lies.
+// The segments of a disk cache in the order of their use, and where each cached range of a block
+// lies.
 //
 // Thread: the loop's. Owner: DiskCache. A Segment stays at its address until it is removed.
-// Invariant: the extents of a block begin at units, and no unit is in two of them.
+// Invariant: the extents of a block begin at unit boundaries, and no unit is in two of them.
 
 #include "fuse-client/disk_cache/segment_format.h"
 #include "fuse-client/vfs/cache_disk.h"
@@ -15,13 +16,16 @@ namespace dfs::disk_cache {
 
 struct Segment {
   SegmentName name;
-  std::string file;       // name.text()
-  uint32_t end = 0;       // of its data, as far as this mount knows
-  uint32_t records = 1;   // likewise
-  uint64_t lastUse = 0;   // CacheIndex::now(); 0: it is from before this mount, and unused since
-  uint32_t usedSec = 0;   // Unix time
-  uint32_t savedSec = 0;  // what its first record says
-  std::vector<BlockId> blocks = {};  // that may have extents here
+  std::string file;      // name.text()
+  uint32_t end = 0;      // The end of the segment's data, as far as this mount knows.
+  uint32_t records = 1;  // The number of its records, as far as this mount knows.
+  uint64_t lastUse = 0;
+  // A value of CacheIndex::now(), or zero if the segment is from before this mount and has not been
+  // used since.
+
+  uint32_t usedSec = 0;              // The Unix time of the last use.
+  uint32_t savedSec = 0;             // The time of the last use that is saved in the first record.
+  std::vector<BlockId> blocks = {};  // The blocks that may have extents in this segment.
 
   uint32_t dataBytes() const { return end - name.indexBytes(); }
 };
@@ -30,7 +34,7 @@ class CacheIndex {
  public:
   using Segments = std::list<Segment>;  // the least recently used first
 
-  Segment& add(const SegmentName& name);  // as the most recently used
+  Segment& add(const SegmentName& name);  // Adds the segment as the most recently used.
   void rename(Segment& segment, const SegmentName& name);
   void remove(Segment& segment);
   Segment* find(const std::string& file);
@@ -41,13 +45,14 @@ class CacheIndex {
 
   void insert(BlockRange range, Segment& segment, uint32_t position);
   CacheDisk::Read locate(BlockRange range, uint32_t nowSec);
-  // Counts as a use. REQUIRES, for both: the range begins at a unit.
+  // Finds the cached parts of the range, and marks their segments as used.
+  // REQUIRES, here and for insert(): the range begins at a unit boundary.
 
   size_t extentCount() const { return extents_.size(); }
-  uint64_t capacity() const { return capacity_; }  // of all segments
+  uint64_t capacity() const { return capacity_; }  // The total over all segments, in bytes.
 
  private:
-  using Key = std::pair<BlockId, uint32_t>;  // with the offset
+  using Key = std::pair<BlockId, uint32_t>;  // A block and an offset in it.
   struct Extent {
     Segment* segment;
     uint32_t position, bytes;

@@ -2,7 +2,8 @@
 // Reads blocks through the disk cache (M15).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: a cached byte is returned only if it matches a checksum that a store has given for this call, by the rules of a read.
+// Invariant: a cached byte is returned only if it matches a checksum that a store has sent for this
+// call, under the same rules as for a read.
 
 #include "fuse-client/disk_cache/disk_cache.h"
 #include "fuse-client/remote/store_reader.h"
@@ -27,8 +28,8 @@ class CachedReader final : public BlockSource {
  private:
   using Data = Outcome<kj::Array<kj::byte>>;
   struct Validated {
-    kj::Array<kj::byte> data;       // empty: the disk or the store has not answered
-    std::vector<BlockRange> wrong;  // its parts that do not match
+    kj::Array<kj::byte> data;       // Empty if the disk or the store has not answered.
+    std::vector<BlockRange> wrong;  // The parts of `data` that do not match their checksums.
   };
 
   Task<Data> readRange(BlockRange range, uint64_t viewMin);

@@ -1,9 +1,11 @@
 #pragma once
-// Ranges of blocks on the client's own disk (M15). It promises nothing about the bytes that it returns: CachedReader validates them.
+// Caches ranges of blocks on the client's own disk (M15). It promises nothing about the bytes that
+// it returns, so CachedReader validates them.
 //
 // Thread: the loop's. Owner: Client.
 // Invariants:
-//   1. No failure of the disk reaches a caller, and none waits for it longer than the patience below.
+//   1. No failure of the disk reaches a caller, and no caller waits for the disk longer than the
+//      timeouts below (the "patience" constants).
 //   2. Inserts wait in a bounded queue. What does not fit is not cached.
 
 #include "common/async/background_tasks.h"
@@ -19,26 +21,34 @@ namespace dfs {
 class DiskCache {
  public:
   static constexpr uint64_t kLoadPatienceMs = 3'000, kReadPatienceMs = 1'000;
-  static constexpr uint64_t kWritePatienceMs = 5'000;  // of warm() and flush()
+  static constexpr uint64_t kWritePatienceMs = 5'000;  // The timeout of warm() and flush().
 
   DiskCache(Env& env, Session& session, CacheDisk& disk, uint64_t bytesMax, uint64_t memoryBytes);
-  // memoryBytes: the mount's. The index may take a quarter of that, and the queue an eighth.
+  // `memoryBytes` is the mount's memory budget. The index may take a quarter of it, and the queue
+  // an eighth.
+
   KJ_DISALLOW_COPY(DiskCache);
 
   void start() { tasks_.add(run()); }
   bool isLoading() const { return isLoading_; }
   kj::Promise<void> loaded() { return loaded_.next(); }  // REQUIRES: isLoading()
 
-  CacheDisk::Read locate(BlockRange range);  // REQUIRES: it begins at a unit
+  CacheDisk::Read locate(BlockRange range);  // REQUIRES: the range begins at a unit boundary.
   kj::Promise<std::vector<CacheDisk::Contents>> read(std::vector<CacheDisk::Read> reads);
-  // None if the disk is too slow; locate() then finds nothing for a while.
-  void noteHit(uint64_t bytes);
-  void noteBypass(uint64_t bytes);  // a miss of what may be cached, but could not be validated
-  void insert(BlockId block, uint32_t offset, Bytes data, bool replaces);
-  // Of a miss. replaces: the cache has an outdated or damaged copy.
+  // Returns an empty list if the disk is too slow. locate() then finds nothing for a while.
 
-  Task<void> warm();   // before a read whose bytes must be cached: waits for room in the queue
-  Task<void> flush();  // before the end
+  void noteHit(uint64_t bytes);
+  void noteBypass(uint64_t bytes);
+  // Counts a miss of bytes that may be cached, but could not be validated.
+
+  void insert(BlockId block, uint32_t offset, Bytes data, bool replaces);
+  // Queues the bytes of a miss for caching. `replaces` means that the cache has an outdated or
+  // damaged copy.
+
+  Task<void> warm();
+  // Waits for room in the queue. Call it before a read whose bytes must be cached.
+
+  Task<void> flush();  // Writes out the queue. Call it before shutdown.
   status::ClientCache statistics();
 
  private:
@@ -60,7 +70,7 @@ class DiskCache {
   bool isLoading_ = true, isLoaded_ = false, isFlushing_ = false;
   std::string trouble_;
   std::deque<disk_cache::Fetched> queue_;
-  uint64_t queuedBytes_ = 0;  // with those that are being written
+  uint64_t queuedBytes_ = 0;  // This includes the bytes that are being written.
   uint64_t hitBytes_ = 0, missBytes_ = 0, droppedBytes_ = 0;
   uint64_t warmUntilMs_ = 0, slowUntilMs_ = 0;
   std::multiset<uint64_t> readsBeganMs_;

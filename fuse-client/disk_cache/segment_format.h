@@ -1,8 +1,10 @@
 #pragma once
-// The files of the disk cache. PERSISTED, but only as hints: what another release cannot read is evicted.
+// The files of the disk cache. PERSISTED, but only as hints: a release evicts what it cannot read.
 //
-// A segment is named SEQUENCE-RANDOM-MIB.seg, and never grows beyond those MiB. Its first 64th holds records of kRecordBytes: when it
-// was last used, and then one for each extent in the rest. A record's checksum is seeded with the cluster's id.
+// A segment is named SEQUENCE-RANDOM-MIB.seg, and never grows beyond that many MiB. Its first 64th
+// holds records of kRecordBytes. The first record says when the segment was last used, and each
+// further one describes an extent in the rest of the file. A record's checksum is seeded with the
+// cluster's id.
 //
 // Thread: any; values.
 
@@ -20,7 +22,7 @@ inline constexpr uint32_t kSegmentBytesMin = 1 << 20, kSegmentBytesMax = 64 << 2
 struct SegmentName {
   uint64_t sequence = 0;  // extents of later segments replace those of earlier ones
   uint64_t random = 0;
-  uint32_t capacity = 0;  // bytes; whole MiB
+  uint32_t capacity = 0;  // In bytes, and a multiple of 1 MiB.
 
   std::string text() const;
   static std::optional<SegmentName> parse(const std::string& text);
@@ -28,9 +30,9 @@ struct SegmentName {
 };
 
 struct Record {
-  BlockRange range;       // block 0: the first record
-  uint32_t position = 0;  // of its bytes in the segment
-  uint32_t usedSec = 0;   // of the first record: Unix time
+  BlockRange range;       // The block is 0 in the first record.
+  uint32_t position = 0;  // The offset of the range's bytes in the segment.
+  uint32_t usedSec = 0;   // Only in the first record: the Unix time of the segment's last use.
 
   void encode(const Uuid& cluster, kj::ArrayPtr<kj::byte> into) const;
   static std::optional<Record> decode(const Uuid& cluster, Bytes from);

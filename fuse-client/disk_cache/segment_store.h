@@ -1,9 +1,12 @@
 #pragma once
-// Changes the files of a disk cache: loads their records, appends to one segment, and evicts whole ones.
+// Changes the files of a disk cache: loads their records, appends to one segment, and evicts whole
+// ones.
 //
-// Thread: the loop's. Owner: DiskCache, which runs one of the coroutines at a time. They throw with a sentence if the disk fails.
-// Invariant: a segment is created, then the directory is listed and made to fit, and only then is the segment written. So mounts that
-// share the directory stay within the size together, without a lock.
+// Thread: the loop's. Owner: DiskCache, which runs one of the coroutines at a time. They throw with
+// a message for the user if the disk fails.
+// Invariant: after a segment is created, the directory is listed and trimmed to the size limit, and
+// only then is the segment written. So mounts that share the directory stay within the limit
+// together, without a lock.
 
 #include "common/async/task.h"
 #include "fuse-client/disk_cache/admission_policy.h"
@@ -20,7 +23,7 @@ struct Limits {
 struct Fetched {
   BlockRange range;
   kj::Array<kj::byte> data;
-  bool isForced;  // past the AdmissionPolicy
+  bool isForced;  // The range bypasses the AdmissionPolicy.
 };
 
 class SegmentStore {
@@ -28,9 +31,12 @@ class SegmentStore {
   SegmentStore(Env& env, CacheDisk& disk, CacheIndex& index, Limits limits);
   KJ_DISALLOW_COPY(SegmentStore);
 
-  Task<void> load(Uuid cluster);  // before all else; it may be repeated after a failure
-  Task<void> writeSome(std::deque<Fetched>& queue);  // takes them from its front
-  Task<void> makeRoom();  // as other programs fill the disk, and other mounts the directory
+  Task<void> load(Uuid cluster);  // Call this first. It may be repeated after a failure.
+  Task<void> writeSome(std::deque<Fetched>& queue);  // Takes ranges from the front of the queue.
+  Task<void> makeRoom();
+  // Evicts segments until the cache fits its limits. Other programs may have filled the disk, and
+  // other mounts the directory.
+
   Task<void> saveUseTimes();
 
   AdmissionPolicy& admission() { return admission_; }
@@ -64,7 +70,7 @@ class SegmentStore {
   Segment* open_ = nullptr;
   std::string unfinished_;  // an earlier mount's last segment, which this one may continue
   uint64_t lastSequence_ = 0;
-  int64_t spareBytes_ = 0;  // free on the disk beyond its reserve, once open_ is full
+  int64_t spareBytes_ = 0;  // The disk's free space beyond its reserve, once open_ is full.
   uint64_t refusedBytes_ = 0, evictedBytes_ = 0;
 };
 

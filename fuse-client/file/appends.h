@@ -1,6 +1,6 @@
 #pragma once
-// The appends to one file. The kernel may split one write(2) into two WRITEs, and O_APPEND is atomic: so the lease is kept for a moment
-// after an append that may have a second half.
+// The appends to one file. The kernel may split one write(2) into two WRITEs, but O_APPEND must be
+// atomic. So the mount keeps the lease for a moment after an append that may have a second half.
 //
 // Thread: the loop's. Owner: File.
 
@@ -18,12 +18,12 @@ class Appends {
   kj::Promise<void> next() { return arrived_.next(); }
 
   [[nodiscard]] auto expectRest() {
-    // For as long as the result lives.
+    // Makes expectsRest() true for as long as the result lives.
     ++restsExpected_;
     return kj::defer([this]() { --restsExpected_; });
   }
   bool expectsRest() const { return restsExpected_ > 0; }
-  void setDelayed(bool delayed) { isDelayed_ = delayed; }  // as Vfs::setWriteDelayed()
+  void setDelayed(bool delayed) { isDelayed_ = delayed; }  // See Vfs::setWriteDelayed().
   bool isDelayed() const { return isDelayed_; }
 
  private:

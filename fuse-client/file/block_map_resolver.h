@@ -1,8 +1,10 @@
 #pragma once
-// Finds the block map by which a range of a file may be read: the file's own under this mount's lease, otherwise one that is cached (M1)
-// or was fetched after the read arrived (C9).
+// Finds the block map by which a range of a file may be read. Under this mount's lease that is the
+// file's own map. Otherwise it is a cached map (M1), or one that was fetched after the read arrived
+// (C9).
 //
-// Thread: the loop's. Owner: Reader; the constructor's arguments outlive it. A File outlives the calls for it and their results.
+// Thread: the loop's. Owner: Reader; the constructor's arguments outlive it. A File must outlive
+// the calls for it and their results.
 
 #include "fuse-client/file/file.h"
 #include "fuse-client/meta/metadata_cache.h"
@@ -23,18 +25,21 @@ struct FetchedRows : public kj::Refcounted {
 };
 
 class ResolvedMap {
-  // If it is leased, it keeps the lease from being given back, and follows this mount's writes.
+  // A leased map keeps the lease from being released, and reflects this mount's writes.
  public:
   bool isCurrent() const;
-  // False once it has expired, its lease is lost, or the file's reads were restarted (V7).
-  void ignoreRestarts() { restarts_ = file_->io().restarts(); }  // those so far
+  // Returns false once the map has expired, its lease is lost, or the file's reads were restarted
+  // (V7).
+
+  void ignoreRestarts() { restarts_ = file_->io().restarts(); }  // Ignores the restarts so far.
   void expire();
 
   bool isLeased() const { return lease_.get() != nullptr; }
   bool holdsLease() const { return isLeased() && lease_->good(); }
-  uint64_t era() const { return era_; }  // of the session in which it was asked for
+  uint64_t era() const { return era_; }
+  // Returns the session generation in which the map was requested.
 
-  // REQUIRES: it has not expired.
+  // These three REQUIRE that the map has not expired.
   const BlockMap& blocks() const { return isLeased() ? file_->map() : rows_->map; }
   uint64_t view() const { return isLeased() ? file_->lease().view() : rows_->view; }
   DataVersion version() const {
@@ -49,7 +54,8 @@ class ResolvedMap {
   File* file_;
   uint64_t era_;
   uint64_t restarts_;
-  // At most one of these; none: expired.
+
+  // At most one of these two is set. If neither is, the map has expired.
   kj::Own<LeaseUse> lease_;
   kj::Own<FetchedRows> rows_;
 };
@@ -63,15 +69,21 @@ class BlockMapResolver {
 
   Task<Outcome<ResolvedMap>> resolve(File& file, uint64_t offset, uint32_t bytes,
                                      uint64_t aheadBytes = 0);
-  // One attempt. The result is not current if the file's state changed meanwhile, or if its block size had to be fetched first.
-  // It also covers `aheadBytes` beyond the range, as far as that costs no RPC.
-  void invalidate(InodeId ino) { cache_.invalidate(ino); }  // the next map is fetched after this
+  // Makes one attempt. The result is not current if the file's state changed meanwhile, or if its
+  // block size had to be fetched first. The map also covers `aheadBytes` beyond the range, as far
+  // as that costs no RPC.
+
+  void invalidate(InodeId ino) { cache_.invalidate(ino); }
+  // Discards the cached map, so that the next one is fetched after this call.
 
  private:
   struct RowsBatch : public kj::Refcounted {
     RowsBatch(uint64_t from, uint64_t to, bool whole) : first(from), end(to), isGroup(whole) {}
     const uint64_t first, end;
-    const bool isGroup;  // of the cache; otherwise the rows of one read, which lie in two groups
+    const bool isGroup;
+    // The batch covers one whole group of rows, as the cache keeps them. Otherwise it covers the
+    // rows of one read, which lie in two groups.
+
     std::vector<kj::Own<kj::PromiseFulfiller<kj::Own<FetchedRows>>>> waiters;
   };
 
@@ -85,7 +97,8 @@ class BlockMapResolver {
   MetadataCache& cache_;
   MetadataClient& metadata_;
   kj::TaskSet& tasks_;
-  // By file and group; not sent yet.
+
+  // The batches that are not sent yet, by file and group.
   std::map<std::pair<InodeId, uint64_t>, kj::Own<RowsBatch>> batches_;
 };
 

@@ -1,8 +1,10 @@
 #pragma once
-// Gives back the leases of closed files before they are recalled, once another mount has begun to read them one after the other (G12).
+// Releases the leases of closed files before they are recalled, once another mount has begun to
+// read those files one after the other (G12).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: a lease goes only as an idle one would: published first, and with the kernel's attributes expired.
+// Invariant: a lease is released only as an idle one would be: the file is committed first, and the
+// kernel's attributes have expired.
 
 #include "fuse-client/file/lease_recalls.h"
 
@@ -20,7 +22,7 @@ class BulkRelease {
         tasks_(tasks) {}
   KJ_DISALLOW_COPY(BulkRelease);
 
-  void recalled(InodeId ino);  // any inode, before the recall is answered
+  void recalled(InodeId ino);  // Call this for the recall of any inode, before it is answered.
 
  private:
   Task<void> releaseBetween(InodeId from, InodeId to);
@@ -33,7 +35,7 @@ class BulkRelease {
   kj::TaskSet& tasks_;
 
   uint64_t streakEndsMs_ = 0;  // bootMs
-  uint64_t span_ = 0;          // of inode numbers, to each side
+  uint64_t span_ = 0;          // How many inode numbers to release on each side of a recalled one.
   bool running_ = false;
 };
 

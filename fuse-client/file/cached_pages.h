@@ -19,7 +19,7 @@ uint64_t pageStart(uint64_t offset);
 uint64_t pageEnd(uint64_t end);
 
 struct KernelSide {
-  // What the files of a mount share.
+  // The state that all files of a mount share for dealing with the kernel.
   Clock& clock;
   WriteWindow& window;
   kj::TaskSet& tasks;
@@ -35,7 +35,7 @@ class CachedPages final : public kj::Refcounted {
     DataVersion version;
     uint64_t end = 0;
     bool present = false;
-    bool stale = false;  // some are of another version, or hold bytes at the wrong offset
+    bool stale = false;  // Some pages are of another version, or hold bytes at the wrong offset.
     bool wereRead = false;
 
     void save(InodeId ino, schema::ClientState::Pages::Builder to) const;
@@ -48,7 +48,8 @@ class CachedPages final : public kj::Refcounted {
         : pages_(pages), place_(pages.watches_.insert(pages.watches_.end(), this)) {}
     ~Watch() { pages_.watches_.erase(place_); }
     KJ_DISALLOW_COPY(Watch);
-    bool isPaddedBelow(uint64_t size) const { return paddedFrom_ < size; }  // with zeros
+    bool isPaddedBelow(uint64_t size) const { return paddedFrom_ < size; }
+    // Returns whether a page was padded with zeros from an offset below `size`.
 
    private:
     friend class CachedPages;
@@ -63,27 +64,38 @@ class CachedPages final : public kj::Refcounted {
 
   const Summary& summary() const { return state_; }
   void restore(const Summary& summary) { state_ = summary; }
-  void assumeRecentReads() { reads_ = {{0, state_.end, 0}}; }  // of any page, by any thread
+  void assumeRecentReads() { reads_ = {{0, state_.end, 0}}; }
+  // Assumes that any thread may have read any page since the last WRITE.
+
   uint64_t end() const { return state_.end; }
   bool differFrom(const DataVersion& version) const;
   bool invalidating() const { return invalidations_ > 0; }
 
-  void fetching(const DataVersion& version);  // for a READ; the others may be restarted
+  void fetching(const DataVersion& version);
+  // Notes that a READ is fetching that version. Other READs may be restarted.
+
   void read(uint64_t offset, uint64_t bytes, uint64_t dataEnd, int32_t tid);
-  // A READ is answered. The kernel fills what lies beyond dataEnd with zeros.
+  // Notes that a READ is answered. The kernel fills what lies beyond `dataEnd` with zeros.
+
   bool written(uint64_t offset, uint64_t bytes, int32_t tid);
-  // A buffered WRITE has arrived. True: another thread may have read one of its pages anew after
-  // the writer copied into it, so that the cache lacks these bytes.
-  void stored(uint64_t offset, uint64_t end);  // by the mount, within one page
+  // Notes that a buffered WRITE has arrived. Returns true if another thread may have read one of
+  // its pages anew after the writer copied into it, so that the cache lacks the written bytes.
+
+  void stored(uint64_t offset, uint64_t end);
+  // Notes that the mount itself has stored these bytes in the kernel's cache, within one page.
+
   void relabel(const DataVersion& version) { state_.version = version; }
   void markStale() { state_.stale = true; }
 
   kj::Promise<void> invalidateAll();
-  // Dirty pages are written back first. Resolves when only the pages of unanswered WRITEs are left,
-  // which follow when those are answered. It goes on if the promise is dropped.
-  Task<void> invalidated();  // no invalidateAll() is in progress
+  // Invalidates all pages, after dirty ones are written back. Resolves when only the pages of
+  // unanswered WRITEs are left, which are invalidated once those are answered. The work goes on if
+  // the promise is dropped.
+
+  Task<void> invalidated();  // Resolves when no invalidateAll() is in progress.
   Task<void> invalidate(uint64_t from, uint64_t end, uint64_t lockedFrom = PendingIo::kNoEnd);
-  // Beside the others. From the page of `lockedFrom` on, it stops at the first one that is locked.
+  // Invalidates a range, without waiting for its turn among the other invalidations. From the page
+  // of `lockedFrom` on, it stops at the first page that is locked.
 
  private:
   using Which = PendingIo::Which;
@@ -100,9 +112,9 @@ class CachedPages final : public kj::Refcounted {
   const InodeId ino_;
   kj::Own<PendingIo> io_;
   Summary state_;
-  std::vector<Read> reads_;  // since the last WRITE; the last entry may stand for many
+  std::vector<Read> reads_;  // The READs since the last WRITE. The last entry may stand for many.
   std::list<Watch*> watches_;
-  FifoLock turn_;  // a blocked invalidation occupies a thread, so they take turns
+  FifoLock turn_;  // A blocked invalidation occupies a thread, so invalidations take turns.
   uint32_t invalidations_ = 0;
   Signal invalidated_;
 };

@@ -1,12 +1,14 @@
 #pragma once
 // This mount's state of one regular file. It makes no RPCs.
 //
-// Thread: the loop's. Owner: FileTable; coroutines and handles keep references of their own. Times in ms are bootMs.
+// Thread: the loop's. Owner: FileTable; coroutines and handles keep references of their own. Times
+// in ms are bootMs.
 // Invariants:
-//   1. While the lease is held, contents() is the truth about the file, unless it is recovering().
+//   1. While the lease is held, contents() is authoritative, unless the file is recovering().
 //   2. Nothing is dirty without the lease.
 //   3. A recall is answered when no LeaseUse is left and nothing is dirty.
-//   4. Only LeasedFile changes the contents, and only Flusher commits them. The lock order is in leased_file.h.
+//   4. Only LeasedFile changes the contents, and only Flusher commits them. The lock order is in
+//      leased_file.h.
 
 #include "fuse-client/file/appends.h"
 #include "fuse-client/file/contents.h"
@@ -31,11 +33,13 @@ class File final : public kj::Refcounted {
       : ino_(ino), side_(side), lease_(kj::mv(lease)) {}
 
   InodeId ino() const { return ino_; }
-  uint32_t blockBytes() const { return blockBytes_; }  // never changes; 0: not known yet
+  uint32_t blockBytes() const { return blockBytes_; }
+  // Returns 0 until the block size is known. After that it never changes.
+
   void learnBlockBytes(uint32_t bytes) { blockBytes_ = blockBytes_ == 0 ? bytes : blockBytes_; }
   void touch() { lastUsedMs_ = side_.clock.bootMs(); }
   uint64_t lastUsedMs() const { return lastUsedMs_; }
-  bool idle() const;                                       // clean, and nothing is in progress
+  bool idle() const;  // Returns whether the file is clean, and nothing is in progress.
   void save(schema::ClientState::File::Builder to) const;  // REQUIRES: idle()
   void restore(schema::ClientState::File::Reader from);
 
@@ -50,9 +54,10 @@ class File final : public kj::Refcounted {
   bool dirty() const { return contents_.dirty(); }
   bool isWritten() const { return dirty() || io_->any(PendingIo::Which::WRITES); }
   bool isUnsaved() const { return dirty() || !io_->idle() || recovering_; }  // A sync must wait.
-  Contents takeContents() { return std::exchange(contents_, {}); }  // when the lease ends
+  Contents takeContents() { return std::exchange(contents_, {}); }
+  // Call this when the lease ends.
 
-  // What the name server has sent.
+  // These take over what the name server has sent.
   using Rows = capnp::List<schema::Row>::Reader;
   void loadMap(schema::Attr::Reader attr, Rows rows, bool complete);
   void loadRowGroup(uint64_t group, Rows rows);
@@ -74,28 +79,34 @@ class File final : public kj::Refcounted {
 
   void cacheAttr(const Attr& attr);
   kj::Maybe<const Attr&> cachedAttr() const;
-  // As last given to the kernel under this lease; only the access time may differ. Null while the lease is being returned.
+  // Returns the attributes that were last given to the kernel under this lease. Only the access
+  // time may have changed since. Returns null while the lease is being released.
 
   // --- work in progress
   PendingIo& io() { return *io_; }
   StoreRequests& storeRequests() { return storeRequests_; }
-  bool isStuck(ViewPools& pools) const;  // its lease cannot be released until a chain serves again
+  bool isStuck(ViewPools& pools) const;
+  // Returns whether the file's lease cannot be released until a chain serves again.
+
   const FifoLock& publishing() const { return publishing_; }
   kj::Promise<void> commandsAnswered() { return publishing_.alone().ignoreResult(); }
-  // The commits and other commands that hold or await the commit lock now have ended.
+  // Resolves when the commits and other commands that hold or await the commit lock at this moment
+  // have ended.
+
   Appends& appends() { return appends_; }
   DirectWrites& directWrites() { return directWrites_; }
-  uint64_t changes() const {
-    return changes_;
-  }  // calls of this mount that have begun to change the contents
+  uint64_t changes() const { return changes_; }
+  // Returns how many calls of this mount have begun to change the contents.
+
   bool isChanging() const {
     return recovering_ || !ops_.idle() || io_->any(PendingIo::Which::WRITES);
   }
-  uint64_t publishes() const { return publishes_; }  // commands sent
+  uint64_t publishes() const { return publishes_; }  // Counts the publish commands sent.
   void countPublish() { ++publishes_; }
-  bool wasSynced() const {
-    return synced_;
-  }  // ever, by a program: it relies on a rename that follows (D3)
+  bool wasSynced() const { return synced_; }
+  // Returns whether a program has ever synced the file. Such a program relies on a rename that
+  // follows (D3).
+
   void markSynced() { synced_ = true; }
 
   // --- open handles
@@ -119,8 +130,10 @@ class File final : public kj::Refcounted {
   uint32_t losses() const { return losses_; }
   void loseData(kj::StringPtr why, Errno err = Errno::IO);
   Errno lastLoss() const { return lastLoss_; }
-  bool isUntouchedSinceClose() const { return ioAtClose_ == io_->begun(); }  // no read or write
-  void fenceHandles();  // nothing is lost, but the open ones must not write any more
+  bool isUntouchedSinceClose() const { return ioAtClose_ == io_->begun(); }
+  // Returns whether no read or write has begun since the last handle was closed.
+
+  void fenceHandles();  // Keeps the open handles from writing any more, although no data is lost.
 
   // --- what a successor needs after a crash (U6)
   struct CrashRecord {
@@ -144,39 +157,59 @@ class File final : public kj::Refcounted {
   bool hasStalePages() const { return stalePageDrops_ > 0; }
   kj::Promise<void> whenPagesGoStale() { return pagesGoStale_.next(); }
   kj::Own<MappedOrigin>& mappedOrigin() { return mappedOrigin_; }
-  // As of the last session that ended. Null: stores into its mappings are not worth keeping.
+  // Describes the mapped pages as of the last session that ended. It is null if what was written
+  // through the file's mappings is not worth keeping.
 
   // --- the recovery of interrupted writes (S8). Calls on the file wait meanwhile.
   bool recovering() const { return recovering_; }
-  uint64_t recoveryEra() const { return recoveryEra_; }  // in which the last one began
+  uint64_t recoveryEra() const { return recoveryEra_; }
+  // Returns the session generation in which the last recovery began.
+
   void beginRecovery(uint64_t era, const CrashRecord::Writes& writes);
   void endRecovery();
   kj::Promise<void> recovered();
-  void noteSuspended();  // before its contents are taken for a recovery (G17)
-  bool isSuspended() const { return suspendedAs_.get() != nullptr; }  // until that ends
-  void putWithStuckWrites(Attr& attr) const;  // size, space and times. REQUIRES: that, or the lease
-  bool unlinked() const {
-    return unlinked_;
-  }  // as far as this mount knows: its writes are not worth a copy
+  void noteSuspended();
+  // Call this before the contents are taken for the recovery of a suspended file (G17).
+
+  bool isSuspended() const { return suspendedAs_.get() != nullptr; }
+  // True until that recovery ends.
+
+  void putWithStuckWrites(Attr& attr) const;
+  // Puts the size, space and times into `attr`. REQUIRES: the file is suspended, or the lease is
+  // held.
+
+  bool unlinked() const { return unlinked_; }
+  // Returns whether the file has no name, as far as this mount knows. Its writes are then not worth
+  // a recovered copy.
+
   bool isAbandoned() const { return unlinked_ && !isOpen(); }  // Only the trash may still want it.
   void setLinks(uint32_t count);
   bool wasChangedAfterUnlink() const { return changesAtUnlink_.value_or(changes_) != changes_; }
-  const InodeMap::Name& lastName() const {
-    return lastName_;
-  }  // of a dirty file that the kernel has forgotten
+  const InodeMap::Name& lastName() const { return lastName_; }
+  // Returns the last name of a dirty file that the kernel has forgotten.
+
   void setLastName(const InodeMap::Name& name) { lastName_ = name; }
 
   // --- what the kernel has of it (V7)
   KernelFile& kernel() { return *kernel_; }
-  std::optional<uint64_t> answeredSize() const;  // with early writes; null without the lease
+  std::optional<uint64_t> answeredSize() const;
+  // Returns the size including the writes that were answered early, or null without the lease.
+
   bool kernelKnowsSize() const;
   bool mayReportEarlyWrites(int32_t tid) const;
-  // Some are in flight, and that thread may be told their outcome without waiting for them (V1).
+  // Returns whether early writes are in flight, and that thread may be told their outcome without
+  // waiting for them (V1). An early write is answered before the stores have acknowledged it.
+
   bool knowsEarlyWrites() const;
-  // The lease is held, and the size and space that all finished calls will leave can be computed.
-  void putWithEarlyWrites(Attr& attr);  // size, space and times. REQUIRES: the lease
+  // Returns whether the lease is held, and the size and space that all finished calls will leave
+  // can be computed.
+
+  void putWithEarlyWrites(Attr& attr);
+  // Puts the size, space and times into `attr`. REQUIRES: the lease is held.
+
   uint64_t growthWith(uint64_t offset, uint64_t bytes);
-  // Of its allocated bytes, by these and by a write of that range.
+  // Returns by how much the allocated bytes grow through the early writes and a write of that
+  // range.
 
  private:
   friend class FileTable;
@@ -185,7 +218,8 @@ class File final : public kj::Refcounted {
 
   FifoLock& blockLock(uint64_t index);
   void takeResult(schema::Attr::Reader attr);
-  // Of a command of this mount that has changed the published contents.
+  // Takes the attributes from the reply to a command of this mount that has changed the published
+  // contents.
 
   const InodeId ino_;
   KernelSide& side_;
@@ -198,8 +232,10 @@ class File final : public kj::Refcounted {
   KnownXattrs xattrs_;
   Attr attr_;
 
-  FifoLock ops_;         // the I/O lock: most writes share it
-  FifoLock publishing_;  // the commit lock: one publish, or command after one, at a time
+  FifoLock ops_;  // The I/O lock, which most writes share.
+  FifoLock publishing_;
+  // The commit lock. It admits one publish, or one command that follows a publish, at a time.
+
   std::map<uint64_t, kj::Own<FifoLock>> blockLocks_;
   StoreRequests storeRequests_;
   Appends appends_;
@@ -226,7 +262,9 @@ class File final : public kj::Refcounted {
   Signal recoveryEnded_;
   kj::Own<Attr> suspendedAs_;
   bool unlinked_ = false;
-  std::optional<uint64_t> changesAtUnlink_;  // at the first change of its links here
+  std::optional<uint64_t> changesAtUnlink_;
+  // The value of changes_ when this mount first changed the file's link count.
+
   InodeMap::Name lastName_;
 
   kj::Own<PendingIo> io_ = kj::refcounted<PendingIo>(side_.window);

@@ -1,8 +1,10 @@
 #pragma once
-// Acquires exclusive leases on files (G); LeaseRecalls releases them. The state of each is its File's FileLease.
+// Acquires exclusive leases on files (G), which LeaseRecalls releases. The state of each lease is
+// in its File's FileLease.
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: no caller waits for a lease while it holds something that the answer to a recall needs (G9).
+// Invariant: no caller waits for a lease while it holds something that the answer to a recall needs
+// (G9).
 
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
@@ -32,29 +34,38 @@ class FileLeases {
     RETRY,   // It is an interrupted write, for which later writes may be waiting with the lease.
   };
   kj::Promise<Outcome<LeasedFile>> acquire(File& file, Use kind = Use::NEW);
-  // exclusive(), then guard(). The guard's first lock validates the lease.
+  // Calls exclusive(), then guard(). The guard's first lock validates the lease.
+
   LeasedFile guard(File& file, kj::Own<LeaseUse> use);
 
   struct Both {
-    kj::Own<LeasedFile> from, to;  // one and the same file: `to` alone
+    kj::Own<LeasedFile> from, to;  // If both are the same file, only `to` is set.
   };
   Task<Outcome<Both>> acquireBoth(kj::Own<File> from, kj::Own<File> to);
-  // It never waits for one lease while it uses the other (G9): two mounts that copy crosswise would
-  // wait for each other for ever. AGAIN: others keep taking one of them.
+  // Never waits for one lease while it uses the other (G9), because two mounts that copy crosswise
+  // would wait for each other for ever. Fails with AGAIN if other mounts keep taking one of the
+  // leases.
+
   Task<Outcome<Both>> acquireToRelocate(kj::Own<File> file, kj::Own<File> keeper);
-  // The same, also in a mirror (J7). BUSY: the file's holder does not answer.
+  // Works like acquireBoth(), and also in a mirror (J7). Fails with BUSY if the holder of the
+  // file's lease does not answer.
 
   Task<Outcome<kj::Own<LeaseUse>>> exclusive(kj::Own<File> file, Use kind = Use::NEW);
-  // Acquires the lease if need be.
+  // Returns a use of the lease, and acquires the lease first if need be.
+
   Task<Outcome<kj::Own<LeaseUse>>> useLease(kj::Own<File> file, Use kind = Use::NEW);
-  // The same without waiting for a recovery.
+  // Works like exclusive(), but does not wait for a recovery of the file.
+
   Task<kj::Own<LeaseUse>> holdStill(kj::Own<File> file);
-  // For a request that changes keep overtaking: under the lease, other mounts wait. Null: it was refused.
+  // Takes the lease for a request that changes keep overtaking, since other mounts must then wait.
+  // Returns null if the lease was refused.
+
   kj::Promise<Errno> verifyWrites(File& file) { return flusher_.verifyWrites(kj::addRef(file)); }
-  void wakeWaiters(File& file);  // acquires the lease if somebody waits for it
+  void wakeWaiters(File& file);  // Acquires the lease if any call is waiting for it.
 
   void takeCreated(File& file, schema::Session::ApplyResults::Reader reply, uint64_t era);
-  // The lease in the reply to a create of that era, unless it is void by now.
+  // Takes the lease from the reply to a create that was sent in the session generation `era`,
+  // unless the lease has become void.
 
  private:
   bool passesRecall(File& file, Use kind);

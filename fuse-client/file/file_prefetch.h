@@ -4,10 +4,10 @@
 //
 // Thread: the loop's. Owner: Reader; the constructor's arguments outlive it.
 // Invariants:
-//   1. A piece is served only while MetadataCache has had the file's block map without a break
-//      since the piece was requested: nobody can have changed the file then (M1).
+//   1. A piece is served only if MetadataCache has had the file's block map without a break since
+//      the piece was requested, because then nobody can have changed the file (M1).
 //   2. The pieces, fetched or in flight, take at most bytesMax of ReadAhead's memory.
-//   3. Over any time, it fetches at most bytesMax more than 1.5 times what programs read.
+//   3. Over any period, it fetches at most bytesMax more than 1.5 times what programs read.
 
 #include "common/async/background_tasks.h"
 #include "common/async/task.h"
@@ -29,7 +29,8 @@ class FilePrefetch final {
   KJ_DISALLOW_COPY(FilePrefetch);
 
   kj::Promise<kj::Maybe<kj::Array<kj::byte>>> read(InodeId ino, uint64_t from, uint32_t bytes);
-  // Of a file that this mount does not hold. Null: the store has to be asked.
+  // Reads from a file whose lease this mount does not hold. Returns null if the store has to be
+  // asked.
 
  private:
   using SmallFile = MetadataCache::SmallFile;
@@ -38,19 +39,23 @@ class FilePrefetch final {
     SmallFile file{};
     uint64_t requestedMs = 0;
     kj::Array<kj::byte> data;
-    bool here = false;  // without data: it could not be read
+    bool here = false;  // The fetch has ended. If `data` is empty then, it has failed.
     Signal arrived;
   };
 
   Task<kj::Maybe<kj::Array<kj::byte>>> serve(kj::Own<Piece> piece, uint64_t from, uint32_t bytes);
   bool isCurrent(const Piece& piece);
-  kj::Own<Piece> currentPiece(InodeId ino);  // or null; it drops an outdated one
+  kj::Own<Piece> currentPiece(InodeId ino);
+  // Returns null if there is none. Drops an outdated piece.
+
   bool isWanted(InodeId ino, const SmallFile& file) const;
   void earn(uint64_t bytes);
 
   void firstRead(InodeId ino, const SmallFile& file, bool isHit);
   void request(const std::vector<InodeId>& files);
-  kj::Own<Piece> addPiece(InodeId ino, const SmallFile& file);  // null: no credit, or no room
+  kj::Own<Piece> addPiece(InodeId ino, const SmallFile& file);
+  // Returns null if there is no credit or no room.
+
   Task<void> fetch(std::vector<kj::Own<Piece>> pieces);
   void drop(InodeId ino);
   Task<void> dropUnused();
@@ -64,8 +69,10 @@ class FilePrefetch final {
   std::list<kj::Own<Piece>> pieces_;  // the oldest first
   std::unordered_map<uint64_t, std::list<kj::Own<Piece>>::iterator> byInode_;
   uint64_t bytes_ = 0;
-  uint64_t credit_;                              // bytes that may be requested; at most bytesMax_
-  std::unordered_map<uint64_t, uint64_t> read_;  // lately, to SmallFile.since: the kernel has these
+  uint64_t credit_;  // bytes that may be requested; at most bytesMax_
+  std::unordered_map<uint64_t, uint64_t> read_;
+  // Maps the recently read files, which the kernel has cached, to their SmallFile::since.
+
   PrefetchCandidates candidates_;
   bool hasConnected_ = false;
   bool isDroppingUnused_ = false;

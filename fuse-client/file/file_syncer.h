@@ -1,5 +1,6 @@
 #pragma once
-// fsync of a file, a directory or the whole mount, whoever holds the lease (Y4, Y5).
+// Implements fsync of a file, a directory or the whole mount, whichever mount holds the lease (Y4,
+// Y5).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -18,28 +19,33 @@ class FileSyncer {
              FileTable& files, Flusher& flusher, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(FileSyncer);
 
-  Task<Errno> fsync(InodeId ino, bool dataOnly);  // leaves earlier losses to the caller
+  Task<Errno> fsync(InodeId ino, bool dataOnly);  // The caller must report earlier losses.
   void commitNeighbors(InodeId ino);
-  // Before a program's fsync of that file. If it syncs one closed file after the other, others like them are committed in the background (Y4).
+  // Call this before a program's fsync of that file. If the program syncs one closed file after
+  // another, closed files with nearby inode numbers are committed in the background (Y4).
+
   bool takeLostChange(InodeId ino, FileHandle handle, bool isRoot);
-  // Whether an fsync through that handle of a file or directory, if any, must report a lost metadata change (Y14).
+  // Returns whether an fsync of the file or directory must report a lost metadata change (Y14).
+  // `handle` is the handle of the fsync, or zero if there is none.
 
   // The writes of a removed file that is stuck hold up no sync of the whole mount (G17).
   enum class IfAbandoned { KEEP, DISCARD };
   Task<Errno> saveAll(IfAbandoned ifAbandoned, kj::Function<void()> onProgress);
-  // It leaves earlier losses to the caller, and calls `onProgress` after each file.
+  // Syncs all unsaved files, and calls `onProgress` after each. The caller must report earlier
+  // losses.
 
   // These report write errors once, and leave them for each file's own fsync.
-  Task<Errno> fsyncAll();               // files and metadata (Y5)
-  Task<Errno> syncFiles(bool isFsync);  // Otherwise the process is about to end or be replaced,
-                                        // and errors that were reported before do not count.
+  Task<Errno> fsyncAll();  // Syncs files and metadata (Y5).
+  Task<Errno> syncFiles(bool isFsync);
+  // If `isFsync` is false, the process is about to end or be replaced, and errors that were
+  // reported before do not count.
 
  private:
   using Which = PendingIo::Which;
 
   struct ReportedLoss {
-    FileHandle openBelow;       // handles that existed at the first report
-    std::set<FileHandle> told;  // of these
+    FileHandle openBelow;       // Handles below this number existed at the first report.
+    std::set<FileHandle> told;  // Those of them that have reported the loss.
   };
 
   Task<Errno> fsyncOnce(InodeId ino, bool dataOnly);

@@ -3,8 +3,9 @@
 //
 // Thread: the loop's. Owner: Client.
 // Invariants:
-//   1. There is one File for an inode, and it stays while it is open, leased, busy or has an error to report.
-//      Otherwise only a summary of the kernel's pages is kept, from which find() makes the File again.
+//   1. An inode has one File, which stays while it is open, leased, busy or has an error to report.
+//      Otherwise only a summary of the kernel's pages is kept, from which find() makes the File
+//      again.
 //   2. A handle's number is never 0 and is not used again.
 
 #include "fuse-client/file/file.h"
@@ -34,65 +35,78 @@ class FileTable {
   void connect(Callers& callers) { kernel_.callers = callers; }
   const KernelWaits& waits() const { return kernel_.waits; }
   bool hasKernel() const { return kernel_.caches != nullptr; }
-  void beginClosing() {
-    closing_ = true;
-  }  // the tasks are about to be cancelled: no new ones may start
+  void beginClosing() { closing_ = true; }
+  // Notes that the tasks are about to be cancelled, so that no new ones may start.
+
   bool closing() const { return closing_; }
   WriteWindow& window() { return window_; }
   RecentWrites& recentWrites() { return recentWrites_; }
 
   // --- files
   File* find(InodeId ino);
-  File* findActive(InodeId ino);   // null also if there is only a summary
-  kj::Own<File> get(InodeId ino);  // creates it if need be
+  File* findActive(InodeId ino);   // Returns null also if there is only a summary.
+  kj::Own<File> get(InodeId ino);  // Creates the File if need be.
   std::vector<File*> all(InodeId from = InodeId(), InodeId to = InodeId(UINT64_MAX));
-  // The active ones, by inode number; valid until the next wait.
+  // Returns the active files in order of inode number. The pointers are valid until the next wait.
+
   size_t size() const { return files_.size(); }
   void evictIfUnused(File& file);  // REQUIRES: file.idle()
-  void forgotten(InodeId ino);     // by the kernel, with its pages
-  void attributesSent(const Attr& attr);  // as in KernelFile, also where there is no File
+  void forgotten(InodeId ino);     // Notes that the kernel has forgotten the inode, with its pages.
+  void attributesSent(const Attr& attr);
+  // Works like KernelFile::attributesSent(), even if the inode has no File.
 
   // --- handles
   struct Handle {
     kj::Own<File> file;
     int flags;
-    uint64_t era;  // in which it was opened
-    bool direct;   // Vfs::Opened::direct
-    uint64_t request = 0;   // Caller::request
-    uint32_t uid = kUnknownUid;  // who opened it
+    uint64_t era;                // The session generation in which the handle was opened.
+    bool direct;                 // Vfs::Opened::direct
+    uint64_t request = 0;        // Caller::request
+    uint32_t uid = kUnknownUid;  // The user who opened the handle.
   };
-  uint64_t newHandleNumber();  // for directories too
+  uint64_t newHandleNumber();  // Directory handles take their numbers from here too.
   FileHandle open(Handle handle);
   Handle* findHandle(FileHandle handle);
-  bool close(FileHandle handle);  // false: there is none
+  bool close(FileHandle handle);  // Returns false if there is no such handle.
   void closeAll(InodeId ino);
-  std::set<FileHandle> mappersWith(FileHandle handle);  // whose stores its write-back may carry
+  std::set<FileHandle> mappersWith(FileHandle handle);
+  // Returns the handles whose writes through mappings a write-back through `handle` may carry.
+
   size_t handleCount() const { return handles_.size(); }
-  bool hasSeveralUsers(const File& file) const;  // among its handles, or it may have
+  bool hasSeveralUsers(const File& file) const;
+  // Returns whether the file's handles belong to several users, or may do so.
 
   // --- writes
-  void noteWriting(File& file);  // a write has begun
+  void noteWriting(File& file);  // Notes that a write has begun.
   void record(File& file) {
     if (recorder_.isOn()) record(file, file.crashRecord());
   }
-  // For a successor (U6). It must follow each change of what File::crashRecord() returns.
+  // Records the file's state for a successor after a crash (U6). Call it after each change of what
+  // File::crashRecord() returns.
+
   Time nextMtime(File& file);
-  bool anyUnsaved();  // or has an error that was not reported
+  bool anyUnsaved();  // Returns whether any file has unsaved writes, or an error to report.
 
   // --- leases
   void dropLease(File& file);
   uint64_t ticket() const { return kernel_.ticket; }
-  // Rises with each event that can overtake attributes that are being fetched.
-  bool droppedAfter(InodeId ino, uint64_t drops);
-  // Its lease may have been given back since ticket() was that.
+  // Returns a counter that rises with each event that can overtake attributes that are being
+  // fetched.
 
-  // --- pages of an ended session, which must be gone before the next one tells any attributes (S3)
+  bool droppedAfter(InodeId ino, uint64_t drops);
+  // Returns whether the file's lease may have been released since ticket() returned `drops`.
+
+  // --- pages of an ended session. They must be gone before the next session gives the kernel any
+  // attributes (S3).
   void dropStalePages(File& file);
-  void outdateSummaries();  // those pages are dropped when their file is next used
+  void outdateSummaries();
+  // Marks the pages of all files that have only a summary as stale. They are dropped when the file
+  // is next used.
+
   bool hasStalePages() const { return staleDrops_ > 0; }
   kj::Promise<void> nextStaleDrop() { return staleDropped_.next(); }
 
-  // --- remounts. `era`: the session's current one.
+  // --- remounts. `era` is the current session generation.
   void save(schema::ClientState::Builder to, uint64_t era) const;
   void restore(schema::ClientState::Reader from, uint64_t era);
   void recordIn(Recorder recorder) { recorder_ = recorder; }
@@ -111,14 +125,16 @@ class FileTable {
   RecentWrites recentWrites_;
   KernelSide kernel_;
   std::map<InodeId, kj::Own<File>> files_;
-  std::unordered_map<uint64_t, CachedPages::Summary> summaries_;  // by inode; none is in files_
+  std::unordered_map<uint64_t, CachedPages::Summary> summaries_;
+  // By inode number. None of these inodes is in files_.
+
   std::map<FileHandle, Handle> handles_;
   uint64_t nextHandle_ = 1;
-  uint64_t recordedHandles_ = 0;  // no successor uses numbers up to this
+  uint64_t recordedHandles_ = 0;  // A successor uses no handle number below this.
   Recorder recorder_;
-  std::set<InodeId> written_;  // since they were last seen clean
+  std::set<InodeId> written_;  // The files that were written since they were last seen clean.
   bool closing_ = false;
-  uint64_t lastEvictedDrop_ = 0;  // the latest ticket, among the Files that are gone
+  uint64_t lastEvictedDrop_ = 0;  // The latest ticket of a lease drop among the evicted Files.
   uint32_t staleDrops_ = 0;
   Signal staleDropped_;
 };

@@ -1,5 +1,6 @@
 #pragma once
-// How one system call has extended a file, so that this can be undone if the call fails (V10, fallocate).
+// How one system call has extended a file, so that this can be undone if the call fails (V10,
+// fallocate).
 //
 // Thread: the loop's. Owner: the requests of that call.
 
@@ -14,19 +15,24 @@ class File;
 class Growth final : public kj::Refcounted {
  public:
   void goesOn(const File& file);
-  // Before each part of the call, by LeasedFile::beginChange(). REQUIRES: the lease and the I/O lock.
-  bool mayBeUndone(const File& file) const;  // nobody else has changed the file since it began
+  // LeasedFile::beginChange() calls this before each part of the system call.
+  // REQUIRES: the lease and the I/O lock are held.
+
+  bool mayBeUndone(const File& file) const;
+  // Returns whether no other call has changed the file since this one began.
+
   uint64_t sizeBefore() const { return sizeBefore_; }
 
  private:
   uint64_t sizeBefore_ = 0;
-  uint64_t sequence_ = 0;  // of the lease; 0: it has not begun
-  uint64_t changes_ = 0;   // File::changes() after its last part
+  uint64_t sequence_ = 0;  // The lease's sequence number, or zero before the call has begun.
+  uint64_t changes_ = 0;   // The value of File::changes() after the call's last part.
   bool alone_ = true;
 };
 
 class DirectWrites {
-  // A file's last write(2) that bypassed the page cache. The kernel sends it as concurrent WRITEs, and truncates the file if one fails.
+  // A file's last write(2) that bypassed the page cache. The kernel sends it as concurrent WRITEs,
+  // and truncates the file if one fails.
   struct Call : public kj::Refcounted {
     FileHandle handle = 0;
     int32_t tid = 0;
@@ -52,10 +58,11 @@ class DirectWrites {
 
   bool isUnderWay() const { return last_.get() != nullptr && last_->underWay > 0; }
   kj::Maybe<kj::Own<Growth>> takeFailed(FileHandle handle, int32_t tid);
-  // If the last call was that thread's, through that handle, and failed.
+  // Returns the growth of the last call, if that thread made it through that handle and it failed.
 
   void save(schema::ClientState::File::Builder to) const;
-  void restore(schema::ClientState::File::Reader from);  // its growth can no longer be undone
+  void restore(schema::ClientState::File::Reader from);
+  // The growth of a restored call cannot be undone.
 
  private:
   kj::Own<Call> last_;
