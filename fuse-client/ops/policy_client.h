@@ -1,5 +1,5 @@
 #pragma once
-// Storage policies, as calls to the name server, and the conversion of files.
+// Implements Policies by calls to the name server, and converts files to their storage policy.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -32,10 +32,11 @@ class PolicyClient final : public Policies {
  private:
   struct RowPage {
     capnp::Response<schema::Session::RowsResults> answer;
-    std::optional<uint64_t> next;  // the index at which the next page begins
+    std::optional<uint64_t> next;  // The block index at which the next page begins.
     PlacementRule rule;
   };
-  Task<Outcome<RowPage>> savedRows(InodeId file, uint64_t first);  // the view has their chains
+  Task<Outcome<RowPage>> savedRows(InodeId file, uint64_t first);
+  // Fetches a page of the file's committed block map, and waits until the view has its chains.
   Task<Outcome<std::vector<DirectoryPolicy>>> listAll(InodeId directory, Caller caller);
   Task<Outcome<FilePlacement>> sumPlacement(InodeId file);
   Task<Outcome<ConversionStep>> convertNext(InodeId file, uint64_t offset, FileHandle keeper);

@@ -1,5 +1,5 @@
 #pragma once
-// Usage, quotas and free space, as calls to the name server.
+// Queries usage and free space, and manages quotas, by calls to the name server.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -26,7 +26,7 @@ class QuotaClient final : public Quotas {
   }
   kj::Promise<Errno> set(InodeId directory, Usage limit, Caller caller) override;
   kj::Promise<Errno> setDefault(InodeId directory, Usage eachLimit, Caller caller) override;
-  Task<Outcome<FsStat>> statfs(InodeId ino);  // as the Vfs's
+  Task<Outcome<FsStat>> statfs(InodeId ino);  // Implements Vfs::statfs().
 
  private:
   Task<Outcome<std::vector<DirectoryUsage>>> listAll(InodeId directory, Caller caller,

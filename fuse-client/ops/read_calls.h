@@ -1,7 +1,8 @@
 #pragma once
-// The calls that read through a handle. A read fails if the handle's locks (S3) or the file's writes (Y11) are lost meanwhile.
+// The calls that read through a handle. A read fails if the handle's locks (S3) or the file's
+// writes (Y11) are lost while it runs.
 //
-// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
+// Thread: the loop's. Owner: Client. Each call implements the Vfs method of the same name.
 
 #include "fuse-client/attr/attributes.h"
 #include "fuse-client/file/file_table.h"
@@ -23,7 +24,7 @@ class ReadCalls {
                                                  ReadHow how = {});
   kj::Promise<Outcome<kj::Maybe<uint64_t>>> seek(FileHandle handle, uint64_t offset, bool data);
   bool leaveCopyToKernel(FileHandle from, uint64_t bytes);
-  void closing(FileHandle handle);  // before its release
+  void closing(FileHandle handle);  // Must be called before the handle is released.
 
  private:
   Session& session_;

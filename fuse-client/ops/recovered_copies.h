@@ -1,13 +1,16 @@
 #pragma once
-// Saves a file as this mount had written it under another name, when its writes cannot be committed (S8).
+// When a file's writes cannot be committed, saves the file under another name, as this mount had
+// written it (S8).
 //
 // Thread: the loop's. Owner: Client.
 // Invariants:
 //   1. The copy has no name until it is complete and has its final owner and mode.
-//   2. It belongs to the original's owner. Others get access only while the original is still in the same place, without an ACL, and
-//      only what they had both when it was written and now.
-//   3. Where the cluster refuses that, as under root squash, it is private to the one user who has made the writes. It then has the
-//      older contents only if every user could read them.
+//   2. The copy belongs to the original's owner. Others get access only if the original is still in
+//      the same place and has no ACL, and they get only the rights that they had both at the time
+//      of the writes and at the time of the copy.
+//   3. If the cluster refuses such a copy, as under root squash, the copy is private to the one
+//      user who made the writes. It then includes the older contents only if every user could read
+//      them.
 
 #include "fuse-client/meta/metadata_client.h"
 #include "fuse-client/ops/file_creator.h"
@@ -31,18 +34,23 @@ class RecoveredCopies {
   KJ_DISALLOW_COPY(RecoveredCopies);
 
   Task<void> keep(const UnsavedFile& unsaved);
-  // Beside the original, else in recovered-UID at the mount's root, else on this machine's disk; logs where.
-  Task<void> keepLocally(const UnsavedFile& unsaved);  // without a call to any server
-                                                       // `unsaved` outlives these tasks.
+  // Saves the copy beside the original, or else in recovered-UID at the mount's root, or else on
+  // this machine's disk, and logs its path. `unsaved` must outlive the task.
+  Task<void> keepLocally(const UnsavedFile& unsaved);
+  // Saves the copy on this machine's disk, without calling any server. `unsaved` must outlive the
+  // task.
 
  private:
   struct Recipient {
-    SetAttr beside, elsewhere;  // The copy's owner and mode in the original's directory, or not.
-    bool getsOlder = true;      // The copy may have the file's older contents.
+    SetAttr beside, elsewhere;
+    // The copy's owner and mode if it is saved in the original's directory, and if it is not.
+
+    bool getsOlder = true;  // The copy may have the file's older contents.
   };
   static std::vector<Recipient> recipientsOf(const UnsavedFile& unsaved, kj::Maybe<Attr> original,
                                              bool samePlace);
-  // They are in the order of preference. `original` is the file as it is now.
+  // Returns the possible owners of the copy, in order of preference. `original` has the file's
+  // current attributes.
 
   // These return the copy's path.
   Task<Outcome<std::string>> save(const UnsavedFile& unsaved, Recipient recipient);
@@ -50,7 +58,8 @@ class RecoveredCopies {
                                     bool withOlder);
   Task<Outcome<std::string>> saveLocally(const UnsavedFile& unsaved, uint32_t uid, bool withOlder);
   void logResult(const std::string& path, Outcome<std::string> saved) const;
-  Task<Outcome<InodeId>> fallbackDirectory(InodeId file, SetAttr rights);  // counts a lookup
+  Task<Outcome<InodeId>> fallbackDirectory(InodeId file, SetAttr rights);
+  // Finds or creates recovered-UID. The caller must forget one lookup of the result.
 
   Session& session_;
   MetadataClient& metadata_;
@@ -60,10 +69,10 @@ class RecoveredCopies {
   FileCreator& creator_;
   Namespace& namespace_;
   RecoveredCopyWriter& copyWriter_;
-  LocalCopies* const local_;  // may be null
+  LocalCopies* const local_;  // May be null.
 
-  FifoLock copying_;      // one at a time
-  bool partial_ = false;  // of that one: some older contents are missing and read as zeros
+  FifoLock copying_;      // Admits one copy at a time.
+  bool partial_ = false;  // The current copy lacks some older contents, which read as zeros.
 };
 
 }  // namespace dfs

@@ -1,6 +1,8 @@
 #pragma once
-// Replays the journal of a file that was interrupted, or else keeps it in a copy (S8). The cause may be the end of the session (S3), a
-// crash (U8), stores that are down (G17), or stores that have lost or failed a write (Y3). Breaking a lock is handled here too (G16).
+// Replays the journal of a file whose writes were interrupted, or else saves the file in a copy
+// (S8). The cause may be the end of the session (S3), a crash (U8), stores that are down (G17), or
+// stores that have lost or failed a write (Y3). This class also handles the breaking of a lock
+// (G16).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -27,17 +29,21 @@ class Recovery final : public LeaseRecalls::Listener, public Journals::Listener 
   bool mayTakeWrites(File& file) override { return recoversWork_ || !file.isWritten(); }
   void takeWrites(File& file, Flusher::Cause cause) override;
   void keepPages(File& file, FileChange pages) override;
-  void breakLocks(const FileLock& holder);  // as in schema::Callback
+  void breakLocks(const FileLock& holder);  // Implements Callback.breakLocks.
   kj::Maybe<OpLog::Replay> replayFor(SessionId session, uint64_t sinceMs);
-  // Of what was queued since that bootMs. Null: this client does not recover the work of ended sessions.
-  OpLog::Replay replayOf(WorkOrigin origin);  // D5
+  // Returns the replay for the commands that `session` has queued since `sinceMs` (a bootMs), or
+  // null if this client does not recover the work of ended sessions.
+  OpLog::Replay replayOf(WorkOrigin origin);
+  // Returns a function that replays the queued commands of `origin` in the current session (D5).
 
-  Task<void> keepAllLocally();  // at the end of a revoked machine's mount, which can save nothing
+  Task<void> keepAllLocally();
+  // Saves all unsynced writes on this machine's disk. It is called when the mount of a revoked
+  // machine ends, since that mount can save nothing in the cluster.
 
   // --- crashes
   void recordIn(Recorder recorder);
   void restore(schema::ClientState::Crash::Reader from, const WorkOrigin& predecessor);
-  // Begins the recovery of the predecessor's files, which waits for the session.
+  // Begins to recover the files of the crashed process. The recovery waits for the session.
   void addInherited(schema::Session::TakeOverParams::Builder to);
   void tookOver(schema::Session::TakeOverResults::Reader answer);
 
@@ -45,26 +51,31 @@ class Recovery final : public LeaseRecalls::Listener, public Journals::Listener 
   struct Unsaved : kj::Refcounted {
     explicit Unsaved(UnsavedFile taken) : file(kj::mv(taken)) {}
     UnsavedFile file;
-    WriteJournal pages;      // These follow the journal of `file`, in the next round of the replay.
-    bool needsCopy = false;  // even if it is committed
+
+    WriteJournal pages;
+    // Dirty pages that follow the journal of `file`, in the next round of the replay.
+
+    bool needsCopy = false;    // A copy is made even if the writes are committed.
     bool isDiscarded = false;  // The replay ends at its next interruption.
-    bool isInherited = false;  // A crashed process has held its lease to the end.
+    bool isInherited = false;  // A crashed process held the file's lease until it died.
   };
 
-  Task<void> drain(InodeId ino);  // its dirty pages, and the writes that have begun
+  Task<void> drain(InodeId ino);
+  // Waits until the file's dirty pages are written back and the writes that have begun are done.
   Task<void> fence(InodeId ino, bool withJournal);
   InodeMap::Name nameOf(File& file);
   UnsavedFile takeUnsaved(File& file, SessionId session);
   void noteMappedOrigin(File& file, SessionId session);
-  UnsavedFile withOnlyPages(File& file);  // REQUIRES: it has a mappedOrigin()
+  UnsavedFile withOnlyPages(File& file);  // REQUIRES: the file has a mappedOrigin().
   void keepUnfinishedSave(InodeId ino, const EntryName& name, const WorkOrigin& origin);
   void start(File& file, kj::Own<Unsaved> work);
   void record(const Unsaved& work);
   Task<void> recover(kj::Own<File> file, kj::Own<Unsaved> work);
   Task<void> awaitDirtyPages(File& file);
-  Task<void> replayOrKeep(File& file, Unsaved& work);  // These two outlive their tasks.
+  Task<void> replayOrKeep(File& file, Unsaved& work);  // Both arguments must outlive the task.
   Task<Errno> untilUninterrupted(File& file, kj::Function<kj::Promise<Errno>()> step);
-  // By the end of a session, or a suspension. The file outlives it.
+  // Repeats `step` until neither the end of a session nor a suspension interrupts it. The file must
+  // outlive the task.
 
   Session& session_;
   Mutations& mutations_;

@@ -1,5 +1,5 @@
 #pragma once
-// rename(2), as Vfs::rename.
+// Implements rename(2), as Vfs::rename() describes it.
 //
 // Thread: the loop's. Owner: Client.
 // Invariant: a file's writes are durable before it replaces something (O3).

@@ -1,6 +1,6 @@
 #pragma once
-// Which files the change feed's subscribers watch, as far as a writer needs to know (I5). A wrong answer costs time or order, but no
-// change is lost by it.
+// Knows which files the change feed's subscribers watch, as far as a writer needs to know (I5). A
+// wrong answer costs time or changes the order of events, but loses no change.
 //
 // Thread: the loop's. Owner: WriteReporter.
 
@@ -16,12 +16,12 @@ class WatchedPlaces {
       : session_(session), inodes_(inodes), refs_(refs), tasks_(tasks) {}
   KJ_DISALLOW_COPY(WatchedPlaces);
 
-  // Both are true also while the name server is being asked.
+  // Both also return true while the list is being fetched from the name server.
   bool contains(File& file);
   bool containsFilesIn(InodeId directory);
 
  private:
-  bool isCurrent();  // if not, it starts to fetch
+  bool isCurrent();  // Starts to fetch the list if it is outdated.
   bool covers(InodeId file) const;
   bool coversFilesIn(InodeId directory) const;
   Task<void> fetch();
@@ -30,7 +30,7 @@ class WatchedPlaces {
   InodeMap& inodes_;
   InodeRefs& refs_;
   kj::TaskSet& tasks_;
-  uint64_t version_ = 0;  // of what follows, as Session::watchedVersion()
+  uint64_t version_ = 0;  // The Session::watchedVersion() of the fields below.
   bool isFetching_ = false;
   bool isAll_ = false;
   std::unordered_set<InodeId> watched_, trees_;

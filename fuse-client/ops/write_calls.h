@@ -1,8 +1,8 @@
 #pragma once
-// The calls that write or sync through a handle: checks their arguments, applies the open flags, and refuses a handle whose
-// locks (S3) or earlier writes (Y11) were lost.
+// The calls that write or sync through a handle. This class checks their arguments, applies the
+// open flags, and refuses a handle whose locks (S3) or earlier writes (Y11) were lost.
 //
-// Thread: the loop's. Owner: Client. Calls are as the Vfs's of the same name.
+// Thread: the loop's. Owner: Client. Each call implements the Vfs method of the same name.
 
 #include "fuse-client/file/file_syncer.h"
 #include "fuse-client/file/file_table.h"
@@ -30,7 +30,8 @@ class WriteCalls {
   kj::Promise<Outcome<uint64_t>> cloneKept(InodeId from, uint64_t snapshot, BlockMap rows,
                                            uint64_t fromOffset, FileHandle to, uint64_t toOffset,
                                            uint64_t bytes, kj::Maybe<Caller> unprivileged);
-  // As copyRange(), from an inode that only history has. 0: nothing here can go by reference.
+  // Like copyRange(), from an inode in history or in a snapshot. Returns 0 if nothing at this
+  // offset can be copied by reference.
   kj::Promise<Errno> fsync(InodeId ino, bool dataOnly, FileHandle handle);
 
  private:

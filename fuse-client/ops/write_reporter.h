@@ -1,6 +1,7 @@
 #pragma once
-// Decides when the change feed hears of writes and closes (I4, I5). For a file that nobody watches it adds no commit, and at most one
-// command in each sweep. A watched file's writes are noted at once, and it is committed when it is closed.
+// Decides when writes and closes are reported to the change feed (I4, I5). For files that nobody
+// watches it adds no commit, and at most one command in each sweep. A watched file's writes are
+// reported at once, and the file is committed when it is closed.
 //
 // Thread: the loop's. Owner: Client.
 // Invariant: programs wait for such commits for at most 3 % of the time, after a first 300 ms.
@@ -17,22 +18,27 @@ class WriteReporter {
                 InodeRefs& refs, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(WriteReporter);
 
-  void written(File& file);  // a call that changed its contents is about to be answered
-  void closed(File& file,
-              bool isWhole);  // a handle that could write. isWhole: none of its writes has failed
+  void written(File& file);
+  // Called just before the reply to a call that has changed the file's contents.
 
-  void willMove(File& file, InodeId toDirectory);  // a watcher there must not get an earlier close
+  void closed(File& file, bool isWhole);
+  // Called when a writable handle is closed. `isWhole` means that none of its writes has failed.
+
+  void willMove(File& file, InodeId toDirectory);
+  // Commits a pending close first, so that a watcher of `toDirectory` does not see a close that
+  // happened before the move.
 
   bool hasClosesInFlight() { return closesInFlight_ != 0 && mayWait(); }
-  Task<void> closesReported();  // as in Vfs
+  Task<void> closesReported();  // Implements Vfs::closesReported().
 
-  void sweep(File& file);  // each active one, twice a second
+  void sweep(File& file);  // Called for each active file, twice a second.
   void endSweep();
   bool hasNotes() { return !mutations_.notes().empty(); }
   Task<void> sendNotes() { return mutations_.sendNotes(); }
 
  private:
-  bool isPrompt(File& file);  // it is watched, and this mount is not writing files in bulk
+  bool isPrompt(File& file);
+  // Returns true if the file is watched and this mount is not writing files in bulk.
   bool mayWait();
   Task<void> commitClose(kj::Own<File> file);
   void sendSoon(bool isUrgent);

@@ -1,7 +1,8 @@
 #pragma once
 // The steps of copying and restoring.
 //
-// Thread: the loop's. Owner: the work; it outlives its promises, and what it is given outlives it.
+// Thread: the loop's. Owner: the operation that copies. A Copier outlives its promises, and the
+// constructor's arguments outlive it.
 
 #include "common/async/waiting.h"
 #include "fuse-client/paths/descent.h"
@@ -15,15 +16,16 @@
 namespace dfs {
 
 bool isUnchangedSince(Vfs& vfs, const Attr& inSnapshot, const Attr& today);
-// The same inode, with the same contents and attributes.
+// Returns true if both are the same inode, with the same contents and attributes.
 
 bool isAnotherUsersDirectory(const Tree& tree, const Attr& old, const Attr& today);
-// Whether root, by restoring the directory `old` into `today`, would take that from its owner.
+// Returns whether root would take `today` from its owner by restoring the directory `old` into it.
 
 Task<Errno> checkExposure(Tree& tree, Attr old, Attr today);
-// PERM: what was in a directory would be exposed if it came back into the one that has its path today.
+// Fails with PERM if the contents of the directory `old` would be exposed to more users by
+// restoring them into `today`, the directory that has its path at present.
 Task<Outcome<AddedAccess>> accessAddedBy(Tree& tree, Attr old, Attr today);
-// The part of the old permissions that would expose what is in the directory today.
+// Returns the part of the old permissions that would expose the directory's current contents.
 
 class Copier {
  public:
@@ -31,18 +33,20 @@ class Copier {
       : tree_(tree), vfs_(tree.vfs()), options_(options), descent_(descent), observer_(observer) {}
 
   Task<Errno> any(HeldInode from, Spot to, std::string path);
-  // What fails below `from` is noted in the descent.
+  // Copies an inode of any kind. Failures below `from` are noted in the Descent.
   Task<Outcome<Attr>> nonDirectory(HeldInode from, Spot to);
-  // Always a new inode, never a hard link. The observer is told only of bytes.
+  // Always creates a new inode, never a hard link. The observer is told only of the copied bytes.
   Task<Outcome<HeldInode>> emptyDirectory(Attr from, Spot to);
-  // Its maker may fill it, whatever the mode of `from`, until settle().
+  // Creates the copy of a directory without entries. Until settle(), its creator may fill it
+  // whatever the mode of `from`.
   Task<Errno> settle(Attr from, Attr made);
 
  private:
   struct Linkable {
     Attr copy;
-    InodeId replaced;                           // by the copy
-    bool keepsRightsOf(const Attr& old) const;  // whether a link to the copy may replace that
+    InodeId replaced;  // The inode that the copy has replaced.
+    bool keepsRightsOf(const Attr& old) const;
+    // Returns whether a link to the copy may replace `old`.
   };
   struct Links {
     FifoLock turn;
@@ -65,7 +69,7 @@ class Copier {
   const CopyOptions options_;
   Descent& descent_;
   TreeObserver& observer_;
-  std::map<InodeId, Links> links_;  // by identity()
+  std::map<InodeId, Links> links_;  // By identity().
   QuotaOverrides overrides_{tree_};
   LossCheck losses_{vfs_};
 };

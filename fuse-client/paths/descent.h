@@ -1,7 +1,9 @@
 #pragma once
-// What work on a whole tree has in common: the order, how much is under way, and the errors.
+// What operations on a whole tree share: the order of the walk, its concurrency, and the handling
+// of errors.
 //
-// Thread: the loop's. Owner: the work; it outlives its promises, and tree and observer outlive it.
+// Thread: the loop's. Owner: the operation. A Descent outlives its promises, and the tree and the
+// observer outlive it.
 
 #include "common/async/parallel.h"
 #include "fuse-client/paths/directory_reader.h"
@@ -18,8 +20,9 @@ class Descent {
       : tree_(tree), observer_(observer), lanes_(lanes) {}
 
   Task<Errno> through(HeldInode directory, std::string path, Visit visit);
-  // Visits each entry and notes how that ends: directories one by one, others several at a time.
-  // The result is that of listing.
+  // Visits each entry and notes the result of the visit. Directories are visited one by one, other
+  // entries several at a time. Returns the result of listing the directory, or the first error if
+  // the operation has ended early.
 
   Task<std::vector<TreeEntry>> visitFiles(std::vector<TreeEntry> page, std::string path,
                                           Visit& visit);
@@ -27,7 +30,8 @@ class Descent {
 
   template <typename Item, typename Work>
   kj::Promise<void> forEach(std::vector<Item>& items, uint32_t lanes, Work work) {
-    // From the last to the first, until the work has ended. `items` outlives the promise.
+    // Works on the items from the last to the first, and stops once ended(). `items` must outlive
+    // the promise.
     return forEachIndex(items.size(), lanes,
                         [this, &items, work](size_t index) -> kj::Promise<void> {
                           if (ended_) return kj::READY_NOW;
@@ -38,8 +42,9 @@ class Descent {
     return step.then([this, path = kj::mv(path)](Errno err) { note(path, err); });
   }
 
-  void note(const std::string& path, Errno err);  // an error of the whole cluster ends the work
-  void skip(const std::string& path, Errno err);  // an error of this entry alone
+  void note(const std::string& path, Errno err);
+  // Records an error. IO, NO_SPACE and QUOTA concern the whole cluster, and end the operation.
+  void skip(const std::string& path, Errno err);  // Records an error that concerns only this entry.
 
   Errno firstError() const { return first_; }
   bool ended() const { return ended_; }

@@ -1,8 +1,9 @@
 #pragma once
-// The entries of a directory with their attributes, a page at a time, in no useful order.
+// Lists the entries of a directory with their attributes, a page at a time, in no useful order.
 //
-// Thread: the loop's. Owner: who lists; it outlives the promise of next(), one at a time.
-// Invariant: what is there from the first page to the last comes exactly once.
+// Thread: the loop's. Owner: the caller. The reader outlives the promise of next(), and only one
+// such promise may be pending.
+// Invariant: an entry that exists from the first page to the last is returned exactly once.
 
 #include "fuse-client/paths/tree.h"
 
@@ -12,23 +13,25 @@ namespace dfs {
 
 struct TreeEntry {
   std::string name;
-  HeldInode inode;  // of a symbolic link: the link
+  HeldInode inode;  // For a symbolic link, this is the link itself.
 };
 
 class DirectoryReader {
  public:
   enum class Entries {
     STORED,
-    WITH_SNAPSHOTS,  // of a real directory named `.snap`
-    AS_SAVED,        // as STORED, but does not wait for the mounts that write files (Vfs::lookup())
+    WITH_SNAPSHOTS,  // A real directory named `.snap` lists the snapshots too.
+    AS_SAVED,
+    // Like STORED, but does not wait for mounts that are writing files (see Vfs::lookup()).
   };
   DirectoryReader(Tree& tree, HeldInode directory, Entries entries = Entries::STORED)
       : tree_(tree), directory_(kj::mv(directory)), entries_(entries) {}
 
   Task<Outcome<std::vector<TreeEntry>>> next(uint32_t entriesMax = 256);
-  // Without "." and ".."; empty: the end. NOT_DIR; ACCESS unless the user may read and search it.
+  // Returns the next page, without "." and "..". An empty page marks the end. Fails with NOT_DIR,
+  // or with ACCESS unless the user may read and search the directory.
   Task<Outcome<std::vector<Listing>>> nextNames(uint32_t entriesMax);
-  // Goes on like next(), but without attributes. Only what is stored.
+  // Continues like next(), but without attributes. Returns only stored entries.
 
  private:
   Tree& tree_;
@@ -37,7 +40,8 @@ class DirectoryReader {
   uint64_t cookie_ = 0;
 };
 
-Task<Outcome<std::vector<TreeEntry>>> listDirectory(Tree& tree, HeldInode directory);  // all pages
+Task<Outcome<std::vector<TreeEntry>>> listDirectory(Tree& tree, HeldInode directory);
+// Reads all pages.
 Task<Outcome<bool>> isEmptyDirectory(Tree& tree, HeldInode directory);
 
 }  // namespace dfs

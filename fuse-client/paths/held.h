@@ -1,8 +1,8 @@
 #pragma once
-// What a Vfs wants back, as objects that give it back: lookups and open files.
+// RAII wrappers for the resources that must be returned to a Vfs: lookups and open files.
 //
 // Thread: the loop's.
-// Invariant: nothing stays looked up or open because a promise was dropped, at whatever moment.
+// Invariant: dropping a promise, at any moment, leaks no lookup and no open file.
 
 #include "common/async/task.h"
 #include "fuse-client/vfs/vfs.h"
@@ -16,24 +16,27 @@ namespace dfs {
 class PartLog;
 
 class TreeHost final : private kj::TaskSet::ErrorHandler {
-  // What all trees on one Vfs share. Owner: that of the Vfs. It goes before the Vfs, and after
-  // every other object of this folder.
+  // The state that all trees on one Vfs share. Owner: the owner of the Vfs. It is destroyed before
+  // the Vfs, and after every other object of this folder.
  public:
-  TreeHost(Env& env, Vfs& vfs, std::string program = "dfs")  // its name in `dfs top`
+  TreeHost(Env& env, Vfs& vfs, std::string program = "dfs")
       : env_(env), vfs_(vfs), program_(kj::mv(program)), tasks_(*this) {}
+  // `program` is the name under which `dfs top` shows the load.
   ~TreeHost() noexcept(false) { ending_ = true; }
   KJ_DISALLOW_COPY(TreeHost);
 
   Env& env() { return env_; }
   Vfs& vfs() { return vfs_; }
-  PartLog* partLog() { return partLog_; }  // null: there is none
+  PartLog* partLog() { return partLog_; }  // Null if there is none.
   void usePartLog(PartLog* log) { partLog_ = log; }
   void count(uint32_t uid, const LoadCounts& counts) { vfs_.countLoad(uid, program_, counts); }
-  bool isOverLimit(uint32_t uid, const LoadCounts& kinds);  // of those that are not 0
-  Task<void> awaitLimit(uint32_t uid, LoadCounts kinds);    // for what was counted until now
+  bool isOverLimit(uint32_t uid, const LoadCounts& kinds);
+  // Considers only the kinds of load whose field in `kinds` is not 0.
+  Task<void> awaitLimit(uint32_t uid, LoadCounts kinds);
+  // Waits until the limit allows for the load that has been counted so far.
 
   template <typename T> kj::Promise<T> toTheEnd(kj::Promise<T> work) {
-    // It goes on when the promise is dropped, and its result is dropped then.
+    // Keeps `work` running if the returned promise is dropped, and then discards its result.
     auto pair = kj::newPromiseAndFulfiller<T>();
     auto* to = pair.fulfiller.get();
     auto told = work.then([to](T&& result) { to->fulfill(kj::mv(result)); },
@@ -41,9 +44,10 @@ class TreeHost final : private kj::TaskSet::ErrorHandler {
     inBackground(told.attach(kj::mv(pair.fulfiller)));
     return kj::mv(pair.promise);
   }
-  void inBackground(kj::Promise<void> work);  // a failure is logged
+  void inBackground(kj::Promise<void> work);  // A failure is logged.
   kj::Promise<void> idle() { return tasks_.onEmpty(); }
-  // Nothing goes on in the background: the Vfs may be detached. One waits at a time.
+  // Resolves when no background work is left, so that the Vfs may be detached. Only one caller may
+  // wait at a time.
 
  private:
   void taskFailed(kj::Exception&& failure) override;
@@ -57,10 +61,10 @@ class TreeHost final : private kj::TaskSet::ErrorHandler {
 };
 
 class HeldInode {
-  // An inode that stays looked up until the last copy of this goes. `->` gives its attributes as
-  // they were when it was found.
+  // An inode that stays looked up until the last copy of this object is destroyed. `->` gives its
+  // attributes as they were when it was found.
  public:
-  HeldInode(Vfs& vfs, const Attr& attr, uint64_t lookups = 1);  // takes these lookups over
+  HeldInode(Vfs& vfs, const Attr& attr, uint64_t lookups = 1);  // Takes over these lookups.
   HeldInode(const HeldInode& other) : attr_(other.attr_), shared_(kj::addRef(*other.shared_)) {}
   HeldInode(HeldInode&&) noexcept = default;
   HeldInode& operator=(HeldInode other) {
@@ -90,10 +94,10 @@ class HeldInode {
 };
 
 kj::Promise<Outcome<HeldInode>> hold(TreeHost& host, kj::Promise<Outcome<Attr>> counted);
-// Of any call of the Vfs whose answer "counts".
+// Wraps the result of any Vfs call that counts a lookup (see vfs.h).
 
 class OpenFile {
-  // A handle that is released when this goes. It outlives its promises.
+  // A file handle that is released when this object is destroyed. The object outlives its promises.
  public:
   OpenFile(TreeHost& host, HeldInode inode, FileHandle handle, uint32_t uid)
       : host_(host), inode_(kj::mv(inode)), handle_(handle), uid_(uid) {}
@@ -106,20 +110,21 @@ class OpenFile {
 
   const HeldInode& inode() const { return inode_; }
   FileHandle handle() const { return handle_; }
-  void chargeTo(uint32_t uid) { uid_ = uid; }  // its reads and writes count as that user's load
+  void chargeTo(uint32_t uid) { uid_ = uid; }  // Makes reads and writes count as that user's load.
 
   kj::Promise<Outcome<kj::Array<kj::byte>>> read(uint64_t offset, uint32_t bytes);
-  // At most kReadBytesMax; shorter only at the end of the file.
+  // Reads at most kReadBytesMax. The result is shorter than requested only at the end of the file.
   kj::Promise<Errno> write(uint64_t offset, kj::Array<kj::byte> data);
-  // All of it, or NO_SPACE. At most kWriteBytesMax; several may be under way. Set-id bits stay, so
-  // this is for files that the writer has made.
+  // Writes all of `data`, or fails with NO_SPACE. Takes at most kWriteBytesMax, and several writes
+  // may be in flight. It does not clear set-id bits, so use it only on files that the writer has
+  // created.
   kj::Promise<Errno> sync();
 
  private:
   TreeHost& host_;
   HeldInode inode_;
   FileHandle handle_;
-  uint32_t uid_;  // of its user
+  uint32_t uid_;  // The user whose load this is.
 };
 
 }  // namespace dfs

@@ -1,8 +1,8 @@
 #pragma once
-// What was deleted and overwritten, by paths of a tree and with its user's rights.
+// Access to deleted and overwritten files, by the paths of a Tree and with its user's rights.
 //
 // Thread: the loop's. The tree and the observer outlive the promise.
-// A path need not be there any more. Errors are those of a walk and of fuse-client/vfs/past.h.
+// A path need not exist any more. Errors are those of a path walk and of fuse-client/vfs/past.h.
 
 #include "fuse-client/paths/recursive.h"
 #include "fuse-client/vfs/past.h"
@@ -10,20 +10,26 @@
 namespace dfs {
 
 Task<Outcome<std::vector<PastEntry>>> versionsOf(Tree& tree, std::string path);
-// Newest first, what stands included. NO_ENT: there never was any, or none is kept.
+// Returns the path's versions, newest first, including the current one. Fails with NO_ENT if there
+// never was a version, or none is kept.
 
 struct Trash {
   struct Item {
-    std::string path;  // from the one that was asked for: "" is that, then "/a/b"
+    std::string path;
+    // Relative to the requested path: "" for that path itself, and "/a/b" below it.
+
     PastEntry entry;
   };
-  std::vector<Item> items;  // newest first, one for each path; no part names
-  bool more = false;        // there are others, which need not be older
+
+  std::vector<Item> items;
+  // Newest first, one for each path, without the temporary names of parts.h.
+
+  bool more = false;  // There are further items, which need not be older.
 };
 
 Task<Outcome<Trash>> trashOf(Tree& tree, std::string path, bool recursive,
                              size_t itemsMax = SIZE_MAX);
-// Not recursive: what was deleted in that directory itself.
+// Without `recursive`, returns only what was deleted in the directory itself.
 
 Task<Outcome<Past::Purged>> purgePast(Tree& tree, std::string path, Time before = {});
 

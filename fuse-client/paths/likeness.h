@@ -1,5 +1,6 @@
 #pragma once
-// What a new inode takes over from another, beside contents.
+// Copies what a new inode takes over from another besides its contents: owners, mode, times, ACLs
+// and extended attributes.
 //
 // Thread: the loop's. The tree outlives the promise.
 
@@ -8,34 +9,35 @@
 namespace dfs {
 
 inline constexpr uint32_t kGroupAndOthers = 077;
-// Without these bits, no ACL admits anybody either.
+// If these mode bits are clear, an ACL admits nobody either.
 
 Task<Errno> makePrivate(Tree& tree, Attr inode);
-// Removes those bits. It must precede a change of owners or the removal of an ACL, after which they
-// would apply to other users.
+// Clears the bits of kGroupAndOthers. Call it before changing the owners or removing an ACL, after
+// which these bits would apply to other users.
 
 Task<Errno> copyUserAttributes(Tree& tree, Attr from, Attr to);
-// The extended attributes user.*, if the user may read `from`.
+// Copies the extended attributes user.*, if the user may read `from`.
 
 Task<Errno> preserve(Tree& tree, Attr from, Attr to);
-// As cp -p: owner and group where the user may give them, times, mode and access lists. If the group
-// is another, the mode is narrowed instead (rights.h). No step admits a user who is admitted neither
-// before nor afterwards, so a failure may leave `to` private.
+// Like cp -p, copies the times, mode and ACLs, and the owner and group where the user may set them.
+// If `to` ends up with another group, its mode is narrowed instead (rights.h). No step admits a
+// user who is admitted neither before nor afterwards, so a failure may leave `to` private.
 
 Task<Errno> mirrorAttributes(Tree& tree, Attr from, Attr to);
 // Makes the extended attributes equal, except for ACLs and those that the user may not change.
 
 Task<Outcome<bool>> hasAttributesOf(Tree& tree, Attr from, Attr to);
-// Whether `to` has all that this user's preserve() and mirrorAttributes() would give a copy of
-// `from`, apart from times.
+// Returns whether `to` has everything, apart from times, that this user's preserve() and
+// mirrorAttributes() would give a copy of `from`.
 
 Task<Outcome<HeldInode>> madeWritable(Tree& tree, HeldInode directory);
-// Gives its owner all rights, if that is the user and not root.
+// Gives the directory's owner all rights on it, if the tree's user is that owner and is not root.
 
 Task<Errno> succeed(Tree& tree, Attr old, InodeId ino, std::optional<uint32_t> mode,
                     std::string exceptAttribute = "");
-// All that writing in place would have left of the old file: with root's rights, for it gives the
-// new one away. mode: as in modeOfSuccessor(); with it there is no access list.
+// Gives the new file `ino` all attributes of `old` that a write in place would have kept. It acts
+// with root's rights, because it changes the new file's owner. `mode` is the `wanted` of
+// modeOfSuccessor(); if it is given, the new file gets no ACL.
 // REQUIRES: the user owns `old` or may write it.
 
 }  // namespace dfs

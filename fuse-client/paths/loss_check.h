@@ -1,7 +1,8 @@
 #pragma once
 // Keeps restores, copies and mirrors from passing lost data off as a file (J10).
 //
-// Thread: the loop's. Owner: the work; it outlives its promises, and the Vfs outlives it.
+// Thread: the loop's. Owner: the operation. A LossCheck outlives its promises, and the Vfs outlives
+// it.
 
 #include "common/async/waiting.h"
 #include "fuse-client/paths/held.h"
@@ -10,11 +11,12 @@
 
 namespace dfs {
 
-// Why a file is passed over. Unlike IO, they say nothing about other files.
+// The reasons for skipping a file. Unlike IO, they say nothing about other files.
 inline constexpr Errno kDataLost = Errno::CORRUPT;
 inline constexpr Errno kDataUnavailable = Errno::NO_BLOCK;
 
-// A mirror has a symbolic link of root's to this in the place of a file that its source has lost (E13).
+// In place of a file that its source has lost, a mirror has a symbolic link to this target, owned
+// by root (E13).
 inline constexpr std::string_view kPlaceholderTarget =
     "/dev/null/the source has lost the data of this file";
 
@@ -24,17 +26,19 @@ inline bool isLost(Integrity integrity) {
 
 struct CopyVerdict {
   Errno refusal = Errno::OK;
-  // kDataLost; IO after a restore of the metadata; kDataUnavailable, but only where it replaces a file.
+  // kDataLost if the data is lost, or IO if a restore of the metadata has lost it. kDataUnavailable
+  // is given only if the copy would replace a file.
 };
 
 class LossCheck {
  public:
   explicit LossCheck(Vfs& vfs) : vfs_(vfs), checks_(vfs.integrity()), history_(vfs.past()) {}
 
-  Task<Outcome<bool>> suspectsLoss();  // as of the first call
+  Task<Outcome<bool>> suspectsLoss();  // The first answer is cached.
   Task<Outcome<Integrity>> known(Attr inode);
-  // By what the leader knows, which costs no RPC in a healthy cluster. Only files are ever not whole.
-  Task<Outcome<Integrity>> exact(Attr inode);  // asks the stores
+  // Answers from what the leader knows, which costs no RPC in a healthy cluster. Anything but a
+  // regular file is always WHOLE.
+  Task<Outcome<Integrity>> exact(Attr inode);  // Asks the stores.
 
   Task<Outcome<CopyVerdict>> mayCopy(Attr source, bool replacesFile);
 

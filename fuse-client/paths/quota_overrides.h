@@ -1,8 +1,9 @@
 #pragma once
-// A directory that is restored under a default quota gets its former own quota before its contents,
-// which may not fit the default (Q10). SettingsRestorer does the rest afterwards, and reports failures.
+// Gives a directory that is restored under a default quota its own former quota before its contents
+// are restored, since they may not fit the default (Q10). SettingsRestorer restores the other
+// settings afterwards, and reports failures.
 //
-// Thread: the loop's. Owner: a Copier; it outlives its promises, and so does the tree.
+// Thread: the loop's. Owner: a Copier. This object and the tree outlive its promises.
 
 #include "fuse-client/paths/tree.h"
 
@@ -20,7 +21,9 @@ class QuotaOverrides {
   Task<bool> hasDefault(InodeId directory);
 
   Tree& tree_;
-  std::set<InodeId> withoutDefault_;  // so that a tree of new directories costs one call
+
+  std::set<InodeId> withoutDefault_;
+  // Directories known to have no default quota, so that a tree of new directories costs one call.
 };
 
 }  // namespace dfs

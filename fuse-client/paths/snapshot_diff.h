@@ -2,9 +2,9 @@
 // Reads the differences between two snapshots (vfs/diff.h) from the first to the last, and walks
 // the directories that only one of them has.
 //
-// Thread: the loop's. Owner: the work; it outlives its promises, one next() at a time. The Vfs
-// outlives it. Errors: as Snapshots::diff().
-// Memory is a page for each level of directories.
+// Thread: the loop's. Owner: the operation. The reader outlives its promises, and only one next()
+// may be pending. The Vfs outlives it. Errors: as for Snapshots::diff().
+// It holds one page in memory for each level of directories.
 
 #include "common/async/task.h"
 #include "fuse-client/paths/held.h"
@@ -22,9 +22,10 @@ class DiffReader {
   DiffReader(Vfs& vfs, DiffScope scope, Walks walks);
 
   Task<Outcome<std::optional<DiffEntry>>> next();
-  // None: the end. The entries of a walked directory follow it at once.
+  // Returns nullopt at the end. The entries of a walked directory directly follow that directory.
 
-  Task<Outcome<std::string>> pathOf(DiffSide side, DiffName name);  // "a/b"; empty: the top
+  Task<Outcome<std::string>> pathOf(DiffSide side, DiffName name);
+  // Returns a path such as "a/b", or an empty one for the top directory.
 
  private:
   struct Level {
@@ -43,15 +44,21 @@ class DiffReader {
 struct PathChange {
   enum class Kind { CREATED, REMOVED, RENAMED, CHANGED };
   Kind kind;
-  std::string path;          // "a/b"; empty: the top. Of a removed entry the old one, else the new
-  std::string oldPath = {};  // of a renamed entry. What lies below it is not listed for that
+
+  std::string path;
+  // Such as "a/b", or empty for the top. It is the old path if the entry was removed, else the new.
+
+  std::string oldPath = {};
+  // Set for a renamed entry. The entries below it are not listed as renamed.
+
   Attr attr = {};
-  bool contents = false, attributes = false;  // what has changed
+  bool contents = false, attributes = false;  // Which of the two have changed.
 };
 
 using PathChangeVisitor = kj::Function<kj::Promise<void>(PathChange)>;
 Task<Errno> listPathChanges(TreeHost& host, DiffScope scope, PathChangeVisitor visit);
-// As people see them. An entry may be both renamed and changed, and a file is changed under each of
-// its names. One that has other blocks under the same size and mtime is read, to see if it differs.
+// Lists the changes by path, as people see them. An entry may be both renamed and changed, and a
+// changed file is listed under each of its names. A file that has other blocks but the same size
+// and mtime is read to see whether it differs.
 
 }  // namespace dfs

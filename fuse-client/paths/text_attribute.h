@@ -8,7 +8,7 @@
 namespace dfs {
 
 inline kj::Promise<Outcome<std::string>> textAttribute(Vfs& vfs, InodeId ino, std::string name) {
-  // Empty: it is not there, or the inode is gone.
+  // Returns an empty string if the attribute does not exist or the inode is gone.
   return vfs.getxattr(ino, kj::mv(name))
       .then([](Outcome<kj::Array<kj::byte>>&& value) -> Outcome<std::string> {
         if (value.err() == Errno::NO_DATA || value.err() == Errno::STALE) return std::string();

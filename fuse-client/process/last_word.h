@@ -1,7 +1,9 @@
 #pragma once
-// Tells the name server that a mount's process has died: then others need not wait until it has been silent for long enough.
+// Tells the name server that a mount's process has died, so that others need not wait for its
+// session to time out.
 //
-// Thread: main's, of a process of its own. Owner: the guard (guard.h), which becomes that process.
+// Thread: the main thread of a separate process. Owner: the guard (guard.h), which becomes that
+// process.
 
 #include "common/base/ids.h"
 #include "common/cluster/leader_link.h"
@@ -11,10 +13,11 @@
 
 namespace dfs {
 
-inline constexpr char kLastWord[] = "--died";  // the first argument of dfs-mount, as the guard calls it
+inline constexpr char kLastWord[] = "--died";
+// The first argument of dfs-mount when the guard executes it.
 
 void tellDeath(SessionId session, const std::vector<std::string>& nameservers,
                GroupMemory memory = {});
-// Tries for as long as that saves anybody time.
+// Retries until the session would have timed out anyway.
 
 }  // namespace dfs

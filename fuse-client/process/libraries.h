@@ -15,14 +15,14 @@ namespace dfs {
 using Libraries = std::vector<kj::AutoCloseFd>;
 
 Libraries openOwnLibraries();
-// In load order, at most 100. It goes by their paths, so call it soon after the start, and before
-// inherited ones are closed.
+// Opens at most 100 libraries, in load order. It opens them by path, so call it soon after the
+// start, and before the inherited descriptors of libraries are closed.
 
 bool isPathDescriptor(int fd);
 std::string preloadVariable(const std::vector<int>& libraries);
-// "LD_PRELOAD=...", with its present value last.
+// Returns "LD_PRELOAD=..." with these descriptors, followed by the variable's present value.
 void resetPreloadVariable();
-// Takes those descriptors out again, for the programs that this one starts. REQUIRES: there is no
-// other thread.
+// Removes those descriptors from LD_PRELOAD again, for the programs that this one starts.
+// REQUIRES: there is no other thread.
 
 }  // namespace dfs

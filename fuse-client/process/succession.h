@@ -17,8 +17,9 @@
 namespace dfs {
 
 inline constexpr const char* kCheckTakeover = "--check-takeover";
-// dfs-mount then reads a MountState from its standard input, a socket, and writes kCanTakeOver or a
-// sentence back. That state has only the options and the FUSE connection's INIT.
+// With this argument, dfs-mount reads a MountState from its standard input, a socket, and writes
+// back kCanTakeOver or an error message. That state has only the options and the FUSE connection's
+// INIT.
 inline constexpr const char* kCanTakeOver = "ok";
 
 class InheritedState;
@@ -29,15 +30,18 @@ class OutgoingState {
   KJ_DISALLOW_COPY(OutgoingState);
 
   schema::MountState::Builder get() { return message_.getRoot<schema::MountState>(); }
-  int pass(int fd);  // returns it; -1 stands for none
+  int pass(int fd);
+  // Adds `fd` to the descriptors that are passed on, and returns it. -1 stands for none.
 
   Task<void> checkWith(kj::LowLevelAsyncIoProvider& io, std::string program,
                        kj::Function<void(pid_t)> started);
-  // Throws with a sentence unless that program says that it can take over. If this is cancelled,
-  // the trial ends by itself.
+  // Runs `program` as a trial, and throws an error message unless it says that it can take over. If
+  // this call is cancelled, the trial process ends by itself.
   [[noreturn]] void execute(const std::string& program, const Libraries& ownLibraries);
-  // Throws if it cannot be started. REQUIRES: no other thread waits for the mount.
-  kj::Own<InheritedState> inheritHere();  // which takes over the descriptors, and has no way back
+  // Throws if the program cannot be started. REQUIRES: no other thread waits for the mount.
+  kj::Own<InheritedState> inheritHere();
+  // Hands the state over within this process. The result owns the descriptors, and has no previous
+  // program to return to.
 
  private:
   kj::AutoCloseFd write();
@@ -47,17 +51,20 @@ class OutgoingState {
 };
 
 class InheritedState {
-  // Its destruction closes the inherited descriptors, and with them the way back.
+  // The destructor closes the inherited descriptors, after which a return to the previous program
+  // is impossible.
  public:
   static kj::Own<InheritedState> find();
-  // Null: this process is no remount. REQUIRES: there is no other thread yet.
+  // Returns null unless a remount started this program. REQUIRES: there is no other thread yet.
   InheritedState(kj::AutoCloseFd file, std::string failure);
   KJ_DISALLOW_COPY(InheritedState);
 
   schema::MountState::Reader get() { return message_.getRoot<schema::MountState>(); }
   const std::string& failure() const { return failure_; }
-  // Not empty: this is the previous program again, and that is why the new one gave up.
-  void giveBack(const std::string& why);  // returns only if there is no way back
+  // If not empty, this is the previous program running again, and the text says why the new one
+  // gave up.
+  void giveBack(const std::string& why);
+  // Executes the previous program again, and returns only if that is impossible.
 
  private:
   kj::AutoCloseFd file_;
@@ -67,13 +74,15 @@ class InheritedState {
 };
 
 void requireKnownFormat(schema::MountState::Reader state);
-kj::AutoCloseFd copyOfDescriptor(int fd);  // -1 stays -1
+kj::AutoCloseFd copyOfDescriptor(int fd);  // Returns no descriptor for -1.
 
 std::vector<std::string> ownArguments();
 int executeAgain(int program, const std::vector<std::string>& arguments,
                  std::vector<std::string> variables, const std::vector<int>& descriptors);
-// A program that ran before, with these variables set and these descriptors inherited. The other
-// O_PATH descriptors among them are its libraries. Returns the errno.
-std::string takeVariable(const char* name);  // and unsets it. REQUIRES: there is no other thread.
+// Executes a program that ran before, with these variables set and these descriptors inherited. The
+// O_PATH descriptors among them, other than `program`, are its libraries. Returns the errno if that
+// fails.
+std::string takeVariable(const char* name);
+// Returns an environment variable's value, and unsets it. REQUIRES: there is no other thread.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// Where reads of file contents get their blocks: the stores, or the disk cache in front of them.
+// The interface through which reads of file contents get their blocks: from the stores, or from the
+// disk cache in front of them.
 //
 // Thread: the loop's.
 
@@ -24,14 +25,16 @@ class BlockSource {
  public:
   virtual kj::Promise<Outcome<kj::Array<kj::byte>>> read(BlockId block, uint32_t offset,
                                                          uint32_t bytes, uint64_t viewMin) = 0;
-  // Shorter than asked for: never written beyond. NO_BLOCK: no serving member has it (C9). IO: every
-  // copy is bad, or the session ended. The result may own an RPC message: free it on the loop's thread.
+  // A result that is shorter than requested means that the block was never written beyond it. Fails
+  // with NO_BLOCK if no serving member has the block (C9), and with IO if every replica is bad or
+  // the session has ended. The result may own an RPC message, so free it on the loop's thread.
 
   virtual kj::Promise<kj::Array<kj::Array<kj::byte>>> readSmall(std::vector<BlockRange> blocks,
                                                                 uint64_t viewMin) = 0;
-  // From their beginning, kReadBytesMax together, each store asked once. Empty: ask for that one by read().
+  // Reads several blocks from their beginning, at most kReadBytesMax in all, with one call to each
+  // store. If a block's result is empty, fetch that block with read().
   virtual void connectForSmallReads(ChainId chain) = 0;
-  // Begins to connect to those of its members that readSmall() would ask.
+  // Begins to connect to the chain's members that readSmall() would ask.
 
  protected:
   ~BlockSource() = default;

@@ -1,5 +1,5 @@
 #pragma once
-// The chains for which requests of this client wait, and since when.
+// Tracks the chains for which requests of this client are waiting, and since when.
 //
 // Thread: the loop's. Owner: Session, which outlives the requests. Times are bootMs.
 
@@ -24,7 +24,8 @@ class ChainWaits {
   };
 
   ChainId longest() const { return waits_.empty() ? ChainId() : waits_.begin()->second; }
-  ChainId stalled(uint64_t nowMs) const {  // zero: none
+  ChainId stalled(uint64_t nowMs) const {
+    // Returns the chain of the oldest wait if that has lasted for kStalledMs, or else zero.
     constexpr uint64_t kStalledMs = 8'000;
     return longest() && nowMs >= waits_.begin()->first + kStalledMs ? longest() : ChainId();
   }

@@ -1,5 +1,6 @@
 #pragma once
-// What other sessions did while this client was unreachable: it decides whether unfinished work may be committed (S8).
+// Asks what other sessions did while this client was unreachable. The answer decides whether
+// unfinished work may be committed (S8).
 //
 // Thread: the loop's.
 
@@ -16,14 +17,14 @@ namespace dfs {
 class Session;
 
 struct WorkOrigin {
-  std::vector<SessionId> sessions;  // of this client, that did the work
-  std::vector<InodeId> locked;      // files on which the mount held a lock meanwhile
+  std::vector<SessionId> sessions;  // The sessions of this client that did the work.
+  std::vector<InodeId> locked;      // The files on which the mount held a lock meanwhile.
 };
 
 struct LastUse {
-  std::string path;  // from the cluster's root; empty: none is known
+  std::string path;  // From the cluster's root. Empty if no path is known.
   schema::Session::Writer writer = schema::Session::Writer::UNKNOWN;
-  bool lockPassed = false;  // or may have
+  bool lockPassed = false;  // Another session has, or may have, taken one of the locks since.
 };
 
 Task<LastUse> askLastUse(Session& session, InodeId ino, WorkOrigin origin);
@@ -32,6 +33,6 @@ Task<LastUse> askLastUse(Session& session, InodeId ino, WorkOrigin origin);
 Task<std::string> pathForLog(Session& session, InodeId directory, std::string name);
 
 std::string recoveredName(const std::string& name, InodeId ino, const Time& now);
-// NAME.recovered-SECONDS-INODE, with NAME shortened to fit.
+// Returns NAME.recovered-SECONDS-INODE, with NAME shortened to fit.
 
 }  // namespace dfs

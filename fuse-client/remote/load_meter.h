@@ -2,7 +2,8 @@
 // Counts what each user's programs ask of this client, between two reports to the name server.
 //
 // Thread: the loop's. Owner: Session. Times are bootMs.
-// Invariant: a report's rows add up to all that was counted, however many users and programs there were.
+// Invariant: a report's rows add up to all that was counted, however many users and programs there
+// were.
 
 #include "common/base/load.h"
 
@@ -18,8 +19,8 @@ class LoadMeter {
 
   void count(uint32_t uid, std::string_view program, const LoadCounts& counts);
   std::optional<LoadReport> take(uint64_t nowMs);
-  // The busiest programs by name, the others by user, and the remaining users as one row.
-  // None within kLoadWindowMsMin of the last report.
+  // Returns a report that lists the busiest programs by name, the other programs by user, and the
+  // remaining users as one row. Returns nullopt within kLoadWindowMsMin of the last report.
 
  private:
   using Programs = std::map<std::string, LoadCounts, std::less<>>;

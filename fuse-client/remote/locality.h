@@ -15,7 +15,7 @@ class Locality {
   Locality(std::string host, std::string zone) : host_(kj::mv(host)), givenZone_(kj::mv(zone)) {}
 
   void update(const View& view, MachineId machine) {
-    // Without a zone of its own, a client is in that of a store on its machine.
+    // A client that was given no zone takes the zone of a store on its machine.
     if (std::exchange(version_, view.version) == view.version) return;
     machine_ = machine;
     zone_ = givenZone_;
@@ -24,7 +24,9 @@ class Locality {
     }
   }
 
-  auto distance(const NodeInfo& node) const {  // for comparisons; host names need not be unique
+  auto distance(const NodeInfo& node) const {
+    // Returns a sort key, lowest for the nearest store. The machine id counts for more than the
+    // host name, since host names need not be unique.
     return std::tuple(!hasOwnKey(node), !isOnHost(node), zone_.empty() || node.zone != zone_);
   }
 

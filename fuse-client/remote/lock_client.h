@@ -1,5 +1,6 @@
 #pragma once
-// The RPCs that set file locks. They are not idempotent: ordering and retries are up to the caller (file/locks.h).
+// The RPCs that set file locks. They are not idempotent, so ordering and retries are up to the
+// caller (file/locks.h).
 //
 // Thread: the loop's. Owner: Locks.
 
@@ -13,14 +14,15 @@ class LockClient {
 
   uint64_t newTicket() { return nextTicket_++; }
   Task<kj::Maybe<Errno>> lock(FileLock lock, bool wait, uint64_t ticket);
-  // One try. Null: the outcome is unknown, or the request was not processed; if the session is not attached then, the claims of the next
-  // attach decide. REQUIRES: the session is attached.
+  // Makes one attempt. Returns null if the outcome is unknown or the request was not processed. If
+  // the session is detached by then, the claims of the next attach decide whether the lock is held.
+  // REQUIRES: the session is attached.
   void cancel(uint64_t ticket);
-  // The result of lock() says what came of it.
+  // Cancels a waiting lock(), whose result tells whether the lock was granted first.
 
   Task<kj::Maybe<Errno>> delegate(InodeId ino);
   Task<kj::Maybe<Errno>> giveBack(InodeId ino, const std::vector<FileLock>& held);
-  // Both as lock().
+  // Both have the same results and requirements as lock().
 
  private:
   template <typename Results> Task<kj::Maybe<Errno>> outcomeOf(capnp::RemotePromise<Results> call);

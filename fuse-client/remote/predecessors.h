@@ -1,5 +1,5 @@
 #pragma once
-// The sessions of this mount's crashed processes: a new session takes over their locks and queued
+// The sessions of this mount's crashed processes. A new session takes over their locks and queued
 // commands, and then ends them (U8).
 //
 // Thread: the loop's. Owner: Session.
@@ -22,20 +22,22 @@ class Predecessors {
   SessionId oldest() const { return SessionId(unended_.front()); }  // REQUIRES: any()
 
   bool awaitTakeover() const { return !holders_.empty(); }
-  void addHolder(SessionId own);  // record that before takeOver()
+  void addHolder(SessionId own);
+  // The caller must save the result for crash recovery before it calls takeOver().
   Task<Errno> takeOver(schema::Session::Client own, SessionId id, SessionListener& listener);
-  // OK: the claims must follow. STALE: it is too late. Others: retry.
+  // After OK, the caller must send its claims. STALE means that it is too late for a takeover.
+  // After any other error, retry.
   void takeoverDone() { holders_.clear(); }
-  void takeoverFailed(SessionId own);                    // which is given up too
-  Task<bool> endAll(schema::NameServer::Client server);  // false: retry
+  void takeoverFailed(SessionId own);  // Gives up the takeover, and the session `own` with it.
+  Task<bool> endAll(schema::NameServer::Client server);  // Returns false if the caller must retry.
 
   void save(SessionId own, schema::ClientState::SessionState::Builder to) const;
   void restore(schema::ClientState::SessionState::Reader from);
 
  private:
   Env& env_;
-  std::vector<uint64_t> unended_;  // oldest first; some may never have begun
-  std::vector<uint64_t> holders_;  // the locks are with one of these
+  std::vector<uint64_t> unended_;  // Oldest first. Some of these sessions may never have begun.
+  std::vector<uint64_t> holders_;  // One of these sessions holds the locks.
 };
 
 }  // namespace dfs

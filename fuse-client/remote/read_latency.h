@@ -1,7 +1,9 @@
 #pragma once
-// How long this client's reads take at each store, so that it can prefer the faster replica (H8).
+// Tracks how long this client's reads take at each store, so that it can prefer the faster replica
+// (H8).
 //
-// Thread: the loop's. Owner: StoreReader. One entry for each store ever read. Times are bootMs.
+// Thread: the loop's. Owner: StoreReader. It keeps one entry for each store ever read. Times are
+// bootMs.
 // Invariant: it only reorders replicas; a slow one is still asked if the others fail.
 
 #include "common/base/ids.h"
@@ -16,8 +18,9 @@ class ReadLatency {
   void record(NodeId node, uint64_t beganMs, uint64_t nowMs);
 
   kj::Maybe<NodeId> demoteSlow(std::vector<NodeId>& replicas, uint64_t nowMs);
-  // Moves those to the end that are much slower than the fastest; one without recent reads counts as fast. Returns one of them if it
-  // is due for a probe: a read that nobody waits for, by which its recovery is noticed.
+  // Moves the replicas that are much slower than the fastest to the end. A replica without recent
+  // reads counts as fast. Returns a slow replica that is due for a probe, if there is one. A probe
+  // is a read that nobody waits for, and detects that the store has recovered.
 
  private:
   struct Store {

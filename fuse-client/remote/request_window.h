@@ -1,7 +1,9 @@
 #pragma once
-// Numbers of one session's requests, and how far those on their way may lie apart: the other side remembers no more of them.
+// Numbers one session's requests, and limits how far apart the numbers in flight may lie, because
+// the server remembers only that many.
 //
-// Thread: the loop's. Owner: who sends them. Of many that wait for room one alone is woken by each answer.
+// Thread: the loop's. Owner: the sender of the requests. Each reply wakes only one of the senders
+// that wait for room.
 
 #include "common/async/waiting.h"
 
@@ -17,8 +19,10 @@ class RequestWindow {
 
   bool isOpen() const { return unanswered_.empty() || next_ - *unanswered_.begin() < most_; }
   kj::Promise<void> opens() {
-    // In order of arrival. Ask isOpen() then: somebody else may have come first.
-    return queue_.alone().then([this](kj::Own<FifoLock::Hold>&& turn) { return moves().attach(kj::mv(turn)); });
+    // Waiters are woken in order of arrival. Check isOpen() afterwards, since another sender may
+    // have taken the room.
+    return queue_.alone().then(
+        [this](kj::Own<FifoLock::Hold>&& turn) { return moves().attach(kj::mv(turn)); });
   }
 
   uint64_t take() {
@@ -34,7 +38,7 @@ class RequestWindow {
   size_t underWay() const { return unanswered_.size(); }
   uint64_t next() const { return next_; }
   void beginAnew(uint64_t first = 1) {
-    // Of another session.
+    // Restarts the numbering for another session.
     next_ = first;
     unanswered_.clear();
     moved_.wake();

@@ -1,13 +1,15 @@
 #pragma once
-// The session at the name server: attaches, renews, claims after a reconnect, follows the cluster view, and starts another session when
-// this one has ended.
+// The client's session at the name server. It attaches, renews the lease, reclaims leases and locks
+// after a reconnect, follows the cluster view, and starts another session when this one has ended.
 //
 // Thread: the loop's. Owner: Client. Destroying it drops the connection without ending the session.
 // Invariants:
 //   1. The lease counts from when the renewal was sent, less drift and margin (T1 to T4).
-//   2. era() changes exactly when a session ends. Leases, writes and mutations of an older era are void (S3).
+//   2. The session generation, era(), changes exactly when a session ends. Leases, writes and
+//      mutations of an older generation are void (S3).
 //   3. Request numbers in flight stay within kAnswerWindow (X1).
-//   4. ask() returns a reply for which the leader skipped its confirmation only if no other leader can have served by then (S11).
+//   4. ask() returns a reply for which the leader did not confirm its leadership only if no other
+//      leader can have served by then (S11).
 
 #include "common/async/retry.h"
 #include "common/async/task.h"
@@ -43,13 +45,14 @@ struct SessionOptions {
   std::string what;
   schema::Names names = schema::Names::AS_THE_CLUSTER;
   std::atomic<uint64_t>* sessionAt = nullptr;
-  // Where the session's number is kept for whoever outlives this process, if anywhere; 0: it has ended.
+  // If not null, the session's id is stored here for a process that outlives this one. Zero is
+  // stored when the session has ended.
   GroupMemory groupMemory = {};
-  bool isCommand = false;  // as in NameServer.attach
+  bool isCommand = false;  // As in NameServer.attach.
   std::string zone = {};
   std::string programVersion = {};
-  bool isSingle = false;  // no other session follows it: a lockout does
-  uint64_t cachedMax = 0;  // as in NameServer.attach
+  bool isSingle = false;   // When the session ends, a lockout follows instead of another session.
+  uint64_t cachedMax = 0;  // As in NameServer.attach.
 };
 
 struct LeaderFeatures {
@@ -64,13 +67,14 @@ class Session {
   Session(Env& env, SessionOptions options, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Session);
 
-  void start(SessionListener& listener);  // which outlives the tasks
+  void start(SessionListener& listener);  // The listener must outlive the tasks.
   kj::Promise<void> ready();
-  // The first session exists. Throws with a message for the user if the cluster refuses.
+  // Resolves once the first session exists. Throws a message for the user if the cluster refuses
+  // it.
   Task<void> end();
-  // A clean unmount. No call may follow.
-  void save(schema::ClientState::SessionState::Builder to);      // REQUIRES: it is attached
-  void restore(schema::ClientState::SessionState::Reader from);  // before start()
+  // Ends the session for a clean unmount. No call may follow.
+  void save(schema::ClientState::SessionState::Builder to);  // REQUIRES: the session is attached.
+  void restore(schema::ClientState::SessionState::Reader from);  // Call it before start().
   void recordIn(Recorder recorder) { recorder_ = recorder; }
   uint32_t recoveries() const { return recoveries_; }
 
@@ -81,52 +85,61 @@ class Session {
   ClusterClock& clock() { return clock_; }
   bool leaseValid();
   kj::Promise<void> whenValid();
-  // The lease is valid at the moment it resolves.
+  // Resolves at a moment when the lease is valid.
   kj::Promise<void> renewal();
-  // Resolves after a renewal that was sent after this call, or after the session's end: check era().
+  // Resolves after a renewal that was sent after this call, or after the session's end. Check era()
+  // to tell which.
 
   // --- the connection
   bool attached() const { return capability_ != nullptr; }
   kj::Maybe<schema::Session::Client&> server() { return capability_; }
   kj::Promise<schema::Session::Client> whenAttached();
-  uint64_t connection() const { return attachCount_; }  // counts successful attaches
-  uint64_t attachNumber() const {
-    return attachNumber_;
-  }                                      // the name server's number for the last one
-  void disconnect(uint64_t connection);  // if it is still the current one
+  uint64_t connection() const { return attachCount_; }  // Counts successful attaches.
+  uint64_t attachNumber() const { return attachNumber_; }
+  // The name server's number for the last attach.
+  void disconnect(uint64_t connection);
+  // Does nothing unless that connection is still the current one.
   kj::Promise<void> whenDisconnected(uint64_t connection);
-  bool hasCacheRightFrom(uint64_t connection);  // it is the current one, and M2 holds
+  bool hasCacheRightFrom(uint64_t connection);
+  // Returns true if that connection is the current one, and the client may answer from its metadata
+  // cache (M2).
 
   // --- what the name server said at the last attach
   Moment term() const { return term_; }
-  bool delays() const { return delaysNames_; }  // metadata reaches its disk after the reply (Y9)
+  bool delays() const { return delaysNames_; }
+  // Returns true if metadata reaches the name server's disk only after the reply (Y9).
   const LeaderFeatures& leader() const { return leaderFeatures_; }
   const SessionOptions& options() const { return options_; }
   uint64_t watchedVersion() const { return hasWatchers_ ? watchedVersion_ : 0; }
-  // Moves when Session.watched may answer differently (I5). 0: nothing is watched.
+  // Changes whenever Session.watched may answer differently (I5). Zero means that nothing is
+  // watched.
   ChainWaits& chainWaits() { return chainWaits_; }
-  const Restrictions& restrictions() const { return restrictions_; }  // of this machine
+  const Restrictions& restrictions() const { return restrictions_; }  // Those of this machine.
   InodeId top() const { return restrictions_.subtree ? restrictions_.subtree : kRootInode; }
   Lockout& lockout() { return lockout_; }
 
   // --- the view
   const View& view() const { return view_; }
   ViewPools& pools() { return pools_; }
-  uint64_t sessionView() const { return sessionView_; }  // the first that knows this session
+  uint64_t sessionView() const { return sessionView_; }
+  // The first view version that lists this session.
   kj::Promise<void> viewAtLeast(uint64_t version);
   kj::Promise<void> viewAfter(uint64_t version) { return viewAtLeast(version + 1); }
   kj::Promise<void> epochAfter(ChainId chain, uint64_t epoch, uint64_t era);
-  // Resolves when the chain has another epoch, or the era has changed.
+  // Resolves when the chain has another epoch, or the session generation differs from `era`.
 
   // --- calls
   template <typename Results, typename Make>
   Task<capnp::Response<Results>> ask(Make make, kj::Maybe<kj::Promise<void>> after = nullptr);
-  // An idempotent call, retried until it is answered. `make` fills a request for each try. It may overtake queued mutations: most callers
-  // want MetadataClient::ask. If the request has the field `unconfirmed`, that is set and checked here, and `make` leaves it alone.
+  // Makes an idempotent call, and retries it until it is answered. `make` builds the request for
+  // each attempt. The call may overtake queued mutations, so most callers want MetadataClient::ask.
+  // If the request has the field `unconfirmed`, ask() sets and checks it, and `make` must leave it
+  // alone.
   Backoff backoff() { return {env_, kFirstBackoffMs, kLastBackoffMs}; }
 
   class Request {
-    // The id by which the name server recognizes the retries of a mutation. Holds a place in the window.
+    // The id by which the name server recognizes the retries of a mutation. It holds a place in the
+    // request window.
    public:
     explicit Request(Session& session);  // REQUIRES: mayRequest()
     ~Request() noexcept(false);
@@ -139,19 +152,21 @@ class Session {
     const RequestId id_;
   };
   bool mayRequest() const { return window_.isOpen(); }
-  kj::Promise<void> windowOpens() { return window_.opens(); }     // check mayRequest() again
+  kj::Promise<void> windowOpens() { return window_.opens(); }
+  // Check mayRequest() again afterwards.
   uint64_t answeredUpTo() const { return window_.oldest() - 1; }  // REQUIRES: a Request exists
 
-  // --- what may have changed the space that is used (M12). ask() notes every reply but those to queries.
+  // --- events that may have changed the used space (M12). ask() notes every reply except those to
+  // queries.
   void noteChange();
   uint64_t changes() const { return changes_; }
-  uint64_t lastChangeMs() const { return lastChangeMs_; }  // bootMs; 0: none
+  uint64_t lastChangeMs() const { return lastChangeMs_; }  // A bootMs, or 0 if there was no change.
 
   // --- statistics
-  LoadMeter& load() { return load_; }  // renewals report it
+  LoadMeter& load() { return load_; }  // Each renewal reports the load.
   LoadThrottle& throttle() { return throttle_; }
   void countCall() { ++calls_; }
-  uint64_t calls() const { return calls_; }  // without renewals and the view's
+  uint64_t calls() const { return calls_; }  // Excludes renewals and requests for the view.
   size_t requestsInFlight() const { return window_.underWay(); }
   std::string trouble() const { return trouble_.empty() ? leader_.lastError() : trouble_; }
 
@@ -161,19 +176,20 @@ class Session {
   static constexpr uint64_t kLastBackoffMs = 1000;
   static constexpr uint64_t kSilenceMs = 5'000;
 
-  template <typename Query> bool markUnconfirmed(Query& request);  // false: it is not eligible
+  template <typename Query> bool markUnconfirmed(Query& request);
+  // Returns false if the request must be confirmed.
 
   Task<void> live();
   Task<void> watchRefusals();
   Task<bool> attachOnce();
-  // False: try again after a pause.
+  // Returns false if the caller should try again after a pause.
   Task<bool> reclaim(schema::NameServer::Client server, schema::Session::Client client,
                      bool claimsWanted);
   Task<bool> claimAll(schema::Session::Client client);
   Task<void> renewFor(uint64_t number, schema::Session::Client client);
   Task<void> followView(uint64_t number, schema::Session::Client client);
   void setSession(uint64_t id);
-  void record();  // for whoever outlives this process
+  void record();  // Saves the session's state for a process that outlives this one.
   void sessionHasEnded(kj::StringPtr how);
   void extendLease(uint64_t sentMs, uint32_t leaseMs);
   void takeView(schema::View::Reader view);
@@ -187,7 +203,7 @@ class Session {
   ClusterClock clock_;
 
   SessionId id_;
-  bool fresh_ = true;  // this session's id was never answered
+  bool fresh_ = true;  // No attach with this session's id has been answered yet.
   Predecessors predecessors_{env_};
   uint32_t recoveries_ = 0;
   Recorder recorder_;
@@ -196,7 +212,10 @@ class Session {
   uint64_t attachCount_ = 0;
   uint64_t attachNumber_ = 0;
   Uuid cluster_;
-  Moment heard_;  // the last that a name server has told (N6); stays when sessions end
+
+  Moment heard_;
+  // The latest log position that a name server has reported (N6). It is kept when sessions end.
+
   Moment term_;
   bool delaysNames_ = false;
   LeaderFeatures leaderFeatures_;
@@ -206,9 +225,9 @@ class Session {
   Lockout lockout_;
   kj::Maybe<schema::Session::Client> capability_;
   uint64_t validUntilMs_ = 0;
-  bool isAttaching_ = false;  // the request is sent
+  bool isAttaching_ = false;  // The attach request has been sent.
   bool ending_ = false;
-  std::string trouble_;  // why there is no session now
+  std::string trouble_;  // Why there is no session at the moment.
   kj::Maybe<kj::Exception> refused_;
 
   uint64_t renewalWanted_ = 0;
@@ -225,8 +244,8 @@ class Session {
   uint64_t lastChangeMs_ = 0;
   RequestWindow window_{kAnswerWindow};
 
-  Signal changed_;      // attached, lost, ended, renewed
-  Signal renewWanted_;  // somebody needs one now
+  Signal changed_;      // Woken by an attach, a disconnect, a renewal and the session's end.
+  Signal renewWanted_;  // Woken when a caller needs a renewal at once.
   Signal viewChanged_;
   Signal attachEnded_;
   Signal broken_;
@@ -250,7 +269,7 @@ Task<capnp::Response<Results>> Session::ask(Make make, kj::Maybe<kj::Promise<voi
   for (bool needsConfirmation = false;;) {
     co_await whenAttached();
     if (!attached()) continue;
-    auto client = KJ_ASSERT_NONNULL(capability_);  // after the wait, so `number` is its own
+    auto client = KJ_ASSERT_NONNULL(capability_);  // Read after the wait, to match `number`.
     auto number = attachCount_;
     auto era = era_;
     countCall();
@@ -277,12 +296,12 @@ Task<capnp::Response<Results>> Session::ask(Make make, kj::Maybe<kj::Promise<voi
     if (err == Errno::NOT_LEADER) {
       disconnect(number);
     } else if (err == Errno::STALE || err == Errno::NOT_LIVE) {
-      // Of the inode or of the session? Only the name server knows (S7).
+      // Only the name server knows whether this refers to the inode or to the session (S7).
       co_await renewal();
       if (era == era_) co_return kj::mv(answer);
       continue;
     } else if (err != Errno::OVERLOADED && err != Errno::AGAIN) {
-      // AGAIN: no chain serves at the moment, and while servers are away calls wait.
+      // AGAIN means that no chain serves at the moment. Calls wait while servers are unreachable.
       co_return kj::mv(answer);
     }
     co_await pause.wait();

@@ -1,5 +1,6 @@
 #pragma once
-// How the life of a Session and the name server's callbacks reach the layers above it.
+// The interface through which a Session's events and the name server's callbacks reach the layers
+// above it.
 //
 // Thread: the loop's.
 
@@ -14,12 +15,13 @@
 namespace dfs {
 
 struct Claims {
-  // What a client holds. The name server takes back whatever an attach does not claim.
+  // What a client holds. The name server takes back whatever the client does not claim at an
+  // attach.
   struct Lease {
     InodeId ino;
-    uint64_t sequence;  // 0: no lease, only the pin
+    uint64_t sequence;  // Zero claims only the pin, and no lease.
     bool pinned;
-    bool isNew = false;  // the name server may not know the inode yet
+    bool isNew = false;  // The name server may not know the inode yet.
   };
   std::vector<Lease> leases;
   std::vector<FileLock> locks;
@@ -28,23 +30,25 @@ struct Claims {
 class SessionListener {
  public:
   virtual kj::Promise<void> attaching() = 0;
-  // Before each attach. Resolves when all caches are empty (M5).
+  // Called before each attach. Resolves when all caches are empty (M5).
   virtual void attached(bool allowsWriteBehind) = 0;
   virtual kj::Promise<void> beforeClaims(schema::Session::Client server) = 0;
-  // It repeats the commands that an earlier leader may have lost (Y9).
+  // Repeats the commands that an earlier leader may have lost (Y9).
   virtual Claims claims() = 0;
   virtual void addInheritedWork(schema::Session::TakeOverParams::Builder to) = 0;
   virtual void tookOver(schema::Session::TakeOverResults::Reader answer) = 0;
-  // These concern the queued commands and the unsynced files of a crashed process (U8).
-  virtual void logSynced(const Moment& upTo) = 0;  // at the name server
+  // These two concern the queued commands and the unsynced files of a crashed process (U8).
+  virtual void logSynced(const Moment& upTo) = 0;
+  // The name server's log is on disk up to that position.
   virtual void renewed(uint64_t sentMs, uint64_t lastInvalidation, bool hasRoom) = 0;
-  // As Session.renew answers. sentMs: bootMs.
-  virtual bool hasCacheRight() = 0;  // now (M2)
+  // Passes on the reply to Session.renew. `sentMs` is the bootMs at which the request was sent.
+  virtual bool hasCacheRight() = 0;
+  // Returns whether the client may answer from its metadata cache at this moment (M2).
   virtual void disconnected() = 0;
   virtual void ended(SessionId session) = 0;
-  // S3. Called before any call of the next session.
+  // Reports that the session has ended (S3), before any call of the next session.
 
-  // As the methods of schema::Callback.
+  // These implement the methods of schema::Callback.
   virtual void recall(InodeId ino, uint64_t sequence) = 0;
   virtual kj::Promise<void> report(InodeId ino, uint64_t sequence,
                                    schema::Callback::ReportResults::Builder results) = 0;

@@ -8,10 +8,11 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kControlBytesMax = 64u << 10;  // more takes the bulk connection
+inline constexpr uint32_t kControlBytesMax = 64u << 10;
+// Larger transfers use the bulk connection.
 
 struct StoreCounts {
-  uint64_t calls = 0;  // of each kind, repeats too
+  uint64_t calls = 0;  // Calls of all kinds, including retries.
   uint64_t bytesRead = 0;
   uint64_t bytesWritten = 0;
 };
@@ -26,10 +27,11 @@ class StoreCalls {
   const StoreCounts& counts() const { return counts_; }
   void fillContext(schema::At::Builder at, uint64_t epoch);
   Task<void> recover(Errno err, uint64_t viewSeen);
-  // After WRONG_EPOCH or NOT_LIVE: until there is a reason to try again.
+  // After WRONG_EPOCH or NOT_LIVE, waits until there is a reason to try again.
 
   template <typename T> kj::Promise<T> failOnSilence(NodeId node, bool bulk) {
-    // Never resolves: StoreDoors::watchSilence(), to be joined with a call.
+    // Never resolves, but fails when StoreDoors::watchSilence() does. Join it with a call to the
+    // store.
     kj::Promise<void> silence = doors_.watchSilence(node, bulk);
     return silence.then([]() -> kj::Promise<T> { return kj::NEVER_DONE; });
   }

@@ -2,7 +2,7 @@
 // Reads blocks from any serving member of their chain, the nearest first.
 //
 // Thread: the loop's. Owner: StorageClient; the constructor's arguments outlive it.
-// Invariant: the data that a call returns has matched its sums here.
+// Invariant: the data that a call returns has been verified against its checksums in this client.
 
 #include "common/async/background_tasks.h"
 #include "common/async/worker_pool.h"
@@ -17,7 +17,7 @@ class StoreReader final : public BlockSource {
  public:
   StoreReader(Env& env, Session& session, StoreCalls& calls, WorkerPool* workers)
       : env_(env), session_(session), calls_(calls), workers_(workers) {}
-  // workers: they verify large replies; null: the loop does.
+  // The `workers` verify large replies. If that is null, the loop verifies them.
   KJ_DISALLOW_COPY(StoreReader);
 
   kj::Promise<Outcome<kj::Array<kj::byte>>> read(BlockId block, uint32_t offset, uint32_t bytes,
@@ -27,46 +27,51 @@ class StoreReader final : public BlockSource {
   void connectForSmallReads(ChainId chain) override;
 
   struct Checksum {
-    uint64_t sum;    // of so many bytes, with zeros beyond the range
-    uint32_t bytes;  // whole units
+    uint64_t sum;    // The checksum of `bytes` bytes, with zeros beyond the requested range.
+    uint32_t bytes;  // A whole number of units.
   };
   Task<std::vector<std::vector<Checksum>>> checksums(std::vector<BlockRange> ranges,
                                                      uint64_t viewMin);
-  // As StorageDaemon.checksums, each store asked once. They cover their range, or are empty.
+  // Calls StorageDaemon.checksums, once for each store. The checksums for a range either cover it
+  // or are empty.
 
   kj::Promise<Outcome<kj::Array<kj::byte>>> filled(BlockId block, uint32_t validEnd,
                                                    uint64_t viewMin);
-  // One bit for each unit of it, lowest first: whether it holds more than zeros, or should. Errors as of read().
+  // Returns one bit for each unit of the block, lowest first, which is set if the unit holds more
+  // than zeros, or should. Errors are those of read().
   kj::Promise<Outcome<kj::Array<kj::byte>>> lostUnits(BlockId block, uint64_t viewMin);
-  // Likewise: whether no replica can read it (B5). Known after a failed read; empty if there is none.
+  // Returns a bitmap like filled(), of the units that no replica can read (B5). These are known
+  // after a failed read. The result is empty if there are none.
 
  private:
   struct Reading {
     BlockId block;
     uint32_t offset;
     uint32_t bytes;
-    bool map = false;  // which of its units are filled
+    bool map = false;  // Asks which units are filled, instead of the data.
     uint32_t validEnd = 0;
-    bool lost = false;  // with map: which are lost instead
+    bool lost = false;  // Together with `map`, asks which units are lost instead.
   };
   Task<Outcome<kj::Array<kj::byte>>> readLoop(Reading what, uint64_t viewMin);
   Task<Outcome<kj::Array<kj::byte>>> readFrom(NodeId node, Reading what, uint64_t epoch,
                                               uint64_t timeoutMs);
-  using Indexes = std::vector<size_t>;  // of ranges
+  using Indexes = std::vector<size_t>;  // Indexes into the ranges.
   Task<void> askEachStore(const std::vector<BlockRange>& ranges, uint64_t viewMin,
                           kj::Function<kj::Promise<void>(NodeId, Indexes)> ask);
   Task<kj::Array<kj::Array<kj::byte>>> readAllSmall(std::vector<BlockRange> blocks,
                                                     uint64_t viewMin);
-  // The references of these two live in the call that awaits them.
+  // The reference arguments of these two belong to the coroutine that awaits them.
   Task<void> readSmallFrom(NodeId node, const std::vector<BlockRange>& blocks, Indexes which,
                            kj::ArrayPtr<kj::Array<kj::byte>> into);
   Task<void> checksumsFrom(NodeId node, const std::vector<BlockRange>& ranges, Indexes which,
                            std::vector<std::vector<Checksum>>& into);
   uint64_t epochOf(BlockId block) const;
   bool isForWorkers(size_t bytes) const;
-  std::vector<NodeId> nearestFirst(const ChainInfo& chain, BlockId block);  // its serving members
+  std::vector<NodeId> nearestFirst(const ChainInfo& chain, BlockId block);
+  // Returns the chain's serving members.
   std::vector<NodeId> readOrder(const ChainInfo& chain, Reading what);
-  // Slow stores last; now and then it probes one of them with the same read.
+  // Like nearestFirst(), but with slow stores last. Now and then it probes a slow store with the
+  // same read.
 
   Env& env_;
   Session& session_;

@@ -15,19 +15,21 @@ class StoreRoom {
 
   void noteHeadroom(const WriteStamp& stamp, bool reported);
   void noteFull(ChainId id);
-  void noteRefused(StoragePolicy policy);  // its writes find no room, whatever the stores report
-  bool wasRefused(StoragePolicy policy) const;  // in the last kHeadroomValidMs
+  void noteRefused(StoragePolicy policy);
+  // Notes that writes under this policy find no room, whatever the stores report.
+  bool wasRefused(StoragePolicy policy) const;  // Covers the last kHeadroomValidMs.
 
   bool hasHeadroom(ChainId id);
   bool hasHeadroomAnywhere(StoragePolicy policy);
-  // All members of the chain, or in one of the policy's pools some stores and none that denied it,
-  // have said in the last kHeadroomValidMs that they have plenty of room: a write need not be
-  // expected to fail.
+  // Both return true if a write need not be expected to fail, because stores have reported plenty
+  // of room in the last kHeadroomValidMs. The first needs that from all serving members of the
+  // chain. The second needs it from some store in one of the policy's pools, with no store of that
+  // pool reporting the opposite.
 
  private:
   Clock& clock_;
   Session& session_;
-  std::map<NodeId, uint64_t> headroomUntilMs_;  // 0: it has said the opposite
+  std::map<NodeId, uint64_t> headroomUntilMs_;  // Zero if the store has reported too little room.
   std::map<StoragePolicy, uint64_t> refusedUntilMs_;
 };
 

@@ -2,7 +2,7 @@
 // Syncs chains at each of their members. Concurrent syncs share their calls to a store.
 //
 // Thread: the loop's. Owner: StorageClient; the constructor's arguments outlive it.
-// Invariant: a sync counts only what every serving member of the chain's epoch has answered.
+// Invariant: a chain counts as synced only when every serving member of its epoch has answered.
 
 #include "common/async/background_tasks.h"
 #include "fuse-client/remote/store_calls.h"
@@ -19,7 +19,8 @@ class StoreSyncer final {
   KJ_DISALLOW_COPY(StoreSyncer);
 
   Task<Outcome<SyncStamps>> sync(std::vector<ChainId> chains);
-  // All that was answered on these chains before this call is on every serving member's disk.
+  // Resolves when all writes that these chains acknowledged before this call are on every serving
+  // member's disk.
 
  private:
   struct SyncOne {
@@ -27,9 +28,10 @@ class StoreSyncer final {
     uint64_t since = 0;
     std::map<ChainId, uint64_t> servedFrom;
   };
-  using SharedSync = std::shared_ptr<const SyncOne>;  // thousands may wait for the same answer
+  using SharedSync = std::shared_ptr<const SyncOne>;  // Thousands may wait for the same answer.
   struct SyncBatch {
-    // What one call to a daemon will ask; whoever comes while a call is under way joins the next.
+    // The contents of one call to a store. A sync that arrives while a call is in flight joins the
+    // next batch.
     std::map<ChainId, uint64_t> chains;
     std::vector<kj::Own<kj::PromiseFulfiller<SharedSync>>> waiters;
   };

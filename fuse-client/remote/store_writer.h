@@ -19,11 +19,14 @@ class StoreWriter {
   KJ_DISALLOW_COPY(StoreWriter);
 
   Task<Outcome<Written>> write(BlockUpdate update, std::optional<StoragePolicy> newUnder = {});
-  // Its data lives until it resolves. One at a time for a block: the caller's work. REQUIRES: not
-  // dropped while somebody may write the block again. NO_SPACE: nothing was done. NO_BLOCK: likewise,
-  // because of lost bytes (B5, H6). NOT_SUP: it met lost data, and plain updates must do its work.
-  // newUnder: no row has the block yet, so any chain of that policy would do. Then AGAIN: its chain
-  // is down and another serves. The update may still happen, so the block must be given up.
+  // The update's data must live until the task resolves. The caller must send only one update at a
+  // time for a block. Pass `newUnder` if no block map has the block yet, so that any chain of that
+  // policy would do.
+  // REQUIRES: the task is not dropped while somebody may write the block again.
+  // Errors: NO_SPACE means that nothing was done. So does NO_BLOCK, which is caused by lost bytes
+  // (B5, H6). NOT_SUP means that the update met lost data, and plain updates must do its work.
+  // AGAIN, only with `newUnder`, means that the block's chain is down and another one serves; the
+  // update may still happen, so the block must be given up.
 
   bool idle() const { return numberingEra_ != session_.era() || window_.underWay() == 0; }
   uint64_t nextRequest() const { return numberingEra_ == session_.era() ? window_.next() : 1; }

@@ -1,5 +1,6 @@
 #pragma once
-// Sends one attempt of a block update to the head of its chain. Only this class knows the three write RPCs:
+// Sends one attempt of a block update to the head of its chain. Only this class knows the three
+// write RPCs:
 //
 //   write        one plain update
 //   writeSmall   a batch of plain updates
@@ -22,18 +23,19 @@ class UpdateSender {
 
   struct Reply {
     Errno err = Errno::OK;
-    std::vector<BlockStamp> members;  // sorted
+    std::vector<BlockStamp> members;  // Sorted.
     bool hasHeadroom = false;
     bool synced = false;
   };
   kj::Promise<Reply> send(const ChainInfo& chain, const BlockUpdate& update,
                           kj::ArrayPtr<const uint64_t> sums, uint64_t sequence, bool isFirstTry);
-  // Small first tries are batched. Throws DISCONNECTED if the head is unreachable or the chain's epoch
-  // ends. REQUIRES: the chain has a head; `update` and `sums` outlive the promise.
+  // Small first attempts are batched. Throws DISCONNECTED if the head is unreachable or the chain's
+  // epoch ends.
+  // REQUIRES: the chain has a head; `update` and `sums` outlive the promise.
 
  private:
   struct Attempt {
-    // What it points to lives as long as somebody waits for the reply.
+    // The update and the checksums live as long as somebody waits for the reply.
     schema::StorageDaemon::Client head;
     uint64_t epoch;
     const BlockUpdate* update;
@@ -47,7 +49,9 @@ class UpdateSender {
   Session& session_;
   StoreCalls& calls_;
   const RequestWindow& window_;
-  Batcher<std::vector<NodeId>, Attempt, Reply> batches_;  // by path, the head first
+
+  Batcher<std::vector<NodeId>, Attempt, Reply> batches_;
+  // Keyed by the update's path through the chain, head first.
 };
 
 }  // namespace dfs

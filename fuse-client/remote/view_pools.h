@@ -2,7 +2,8 @@
 // What the view says about the pools that a storage policy uses (J2).
 //
 // Thread: the loop's. Owner: Session, whose view outlives it. Only the first call after a change of
-// the view walks the chains. A chain that the view lacks is newer than it, and counts as good.
+// the view walks the chains. A chain that the view lacks is newer than the view, and counts as
+// good.
 
 #include "common/cluster/view.h"
 
@@ -18,10 +19,10 @@ class ViewPools {
 
   struct Pool {
     std::set<NodeId> stores;
-    bool serves = false;  // some chain does
+    bool serves = false;  // At least one of the pool's chains serves.
   };
   template <typename Test> bool anyOf(StoragePolicy policy, Test test) {
-    // Of the pools in which new blocks are placed.
+    // Returns whether `test` holds for any pool in which the policy's new blocks are placed.
     if (auto* own = find({policy.storageClass, policy.replicas})) return test(*own);
     if (policy.storageClass != StorageClass::ANY) return false;
     auto* ssd = find({StorageClass::SSD, policy.replicas});
@@ -29,18 +30,23 @@ class ViewPools {
     return (ssd != nullptr && test(*ssd)) || (hdd != nullptr && test(*hdd));
   }
   bool anyServes(StoragePolicy policy);
-  bool separatesSmallFiles(StoragePolicy policy);  // J3
-  bool yieldsSsds(StoragePolicy policy) {          // to a policy that names them (H14)
+  bool separatesSmallFiles(StoragePolicy policy);
+  // Returns true if the policy puts small files on SSDs and large ones on hard disks (J3).
+  bool yieldsSsds(StoragePolicy policy) {
+    // Returns true if the policy must leave room on the SSDs for a policy that names them (H14).
     return view_.reservesSsds && separatesSmallFiles(policy);
   }
-  uint8_t replicasOf(StoragePolicy policy);        // 0: not known
+  uint8_t replicasOf(StoragePolicy policy);  // Returns 0 if the count is not known.
 
   StorageClass classOf(ChainId chain) const;
   bool isDown(ChainId chain) const;
-  bool isAvoidable(ChainId chain, StoragePolicy policy);  // it is down, and another one serves
-  bool isMisplaced(BlockId block, StoragePolicy policy) const;  // no new block would go there
+  bool isAvoidable(ChainId chain, StoragePolicy policy);
+  // Returns true if the chain is down and another chain of the policy serves.
+  bool isMisplaced(BlockId block, StoragePolicy policy) const;
+  // Returns true if the policy would put no new block into this block's pool.
   bool meets(const PlacementRule& rule, BlockId block, uint32_t length) const;
-  bool sharesStores(ChainId chain, StoragePolicy policy) const;  // as far as the classes tell
+  bool sharesStores(ChainId chain, StoragePolicy policy) const;
+  // Judges only by the storage classes.
 
  private:
   const Pool* find(PoolId id);

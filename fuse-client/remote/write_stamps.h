@@ -18,7 +18,8 @@ struct BlockStamp {
 };
 
 struct WriteStamp {
-  // Of one write, for Y3. Equal ones need keeping once.
+  // Identifies the stores that took one write, so that its loss can be detected (Y3). Equal stamps
+  // need to be kept only once.
   ChainId chain;
   uint64_t epoch = 0;
   std::vector<BlockStamp> members;
@@ -27,14 +28,16 @@ struct WriteStamp {
 
 struct Written {
   WriteStamp stamp;
-  // With all that was answered on its chain and in its epoch before it was sent.
+  // The update is on disk, and so is everything that its chain had acknowledged in the same epoch
+  // before the update was sent.
   bool synced = false;
 };
 
 using SyncStamps = std::map<ChainId, std::vector<BlockStamp>>;
 
 bool covered(const WriteStamp& write, const SyncStamps& sync);
-// Y3: a member that answered the sync has every write since the write's epoch, because it has served
-// since then or was resynced from a member that has.
+// Returns true if the sync proves the write durable (Y3). That needs a member that answered the
+// sync and has every write since the write's epoch, because it has served since then or was
+// resynced from a member that has.
 
 }  // namespace dfs

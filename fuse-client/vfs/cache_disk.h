@@ -1,7 +1,9 @@
 #pragma once
-// The files of a disk cache (M15), in a directory that other mounts may change at any time. Nothing is synced.
+// The files of a disk cache (M15), in a directory that other mounts may change at any time. Nothing
+// is synced.
 //
-// Thread: the loop's. Any call may fail, return other bytes or never end, but none blocks the loop; nor does dropping its promise.
+// Thread: the loop's. Any call may fail, return wrong bytes or never complete, but none blocks the
+// loop, and neither does dropping its promise.
 
 #include "common/base/env.h"
 
@@ -19,17 +21,19 @@ class CacheDisk {
   };
   struct Extent {
     std::string file;
-    uint32_t position;  // in the file
-    uint32_t offset;    // in the result
+    uint32_t position;  // In the file.
+    uint32_t offset;    // In the result.
     uint32_t bytes;
   };
   struct Read {
     uint32_t bytes = 0;
-    std::vector<Extent> extents = {};  // ascending and disjoint in the result
+    std::vector<Extent> extents = {};  // Ascending and disjoint in the result.
   };
   struct Contents {
-    kj::Array<kj::byte> data;  // zeros where there is no extent, or it could not be read
-    kj::Array<uint64_t> sums;  // paddedUnitSums() of it
+    kj::Array<kj::byte> data;
+    // Has zeros where there is no extent, or where an extent could not be read.
+
+    kj::Array<uint64_t> sums;  // The paddedUnitSums() of `data`.
   };
   struct Write {
     uint32_t position;
@@ -37,13 +41,13 @@ class CacheDisk {
   };
 
   virtual ~CacheDisk() noexcept(false) = default;
-  // These three throw with a sentence. The first two create the directory if it is missing.
+  // These three throw an error message. The first two create the directory if it is missing.
   virtual kj::Promise<Listing> list() = 0;
   virtual kj::Promise<void> create(std::string file) = 0;
-  virtual kj::Promise<void> remove(std::string file) = 0;  // also succeeds if it is gone
+  virtual kj::Promise<void> remove(std::string file) = 0;  // Succeeds also if the file is gone.
   virtual kj::Promise<Errno> rename(std::string from, std::string to) = 0;
   virtual kj::Promise<Errno> write(std::string file, std::vector<Write> writes) = 0;
-  // In order. NO_ENT: it has been removed or renamed.
+  // Applies the writes in order. Fails with NO_ENT if the file has been removed or renamed.
   virtual kj::Promise<std::vector<Contents>> read(std::vector<Read> reads) = 0;
 };
 

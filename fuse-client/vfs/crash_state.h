@@ -11,8 +11,8 @@
 namespace dfs {
 
 struct Unanswered {
-  std::set<uint64_t> requests = {};  // the kernel's numbers
-  std::set<uint64_t> appending = {};  // handles
+  std::set<uint64_t> requests = {};   // The kernel's request numbers.
+  std::set<uint64_t> appending = {};  // The handles with an unanswered append.
 };
 
 void stateAfterCrash(const RecoveryRecords& records, const Unanswered& unanswered,

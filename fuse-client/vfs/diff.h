@@ -1,7 +1,7 @@
 #pragma once
-// The differences between two snapshots of a directory, a page at a time (E1, E2). They are those
-// between the trees that the caller could list. The same query always yields the same entries in the
-// same order. paths/snapshot_diff.h puts the parts together.
+// The differences between two snapshots of a directory, a page at a time (E1, E2). Only the parts
+// of the trees that the caller could list are compared. The same query always yields the same
+// entries in the same order. paths/snapshot_diff.h puts the parts together.
 //
 // Thread: any; values only.
 
@@ -12,58 +12,62 @@
 namespace dfs {
 
 struct DiffScope {
-  InodeId directory;          // as the name server knows it
-  uint64_t from = 0, to = 0;  // snapshots, in either order; from 0: an empty tree
+  InodeId directory;  // The name server's inode number.
+  uint64_t from = 0, to = 0;
+  // Snapshot ids, in either order. A `from` of 0 stands for an empty tree.
+
   Caller caller;
 };
 
 using DiffPart = schema::DiffQuery::Part;
-// CHANGES: in the order of inodes, each that both sides have and that differs; after a directory,
-//   its entries that only one side has. From an empty tree: just the top.
-// ENTRIES_FROM, ENTRIES_TO: all entries of a directory that is to be walked.
-// NAMES: of a changed inode, those on the `to` side that are not simply added.
-// BLOCKS: of a file on the `to` side, the indexes of those that may differ. Only for root.
-// PATH_FROM, PATH_TO: the path of a directory.
+// CHANGES lists, in inode order, each inode that both sides have and that differs. A directory is
+//   followed by its entries that only one side has. A diff from an empty tree lists just the top.
+// ENTRIES_FROM and ENTRIES_TO list all entries of a directory that is to be walked.
+// NAMES lists a changed inode's names on the `to` side, except those that are simply added.
+// BLOCKS lists the indexes of the blocks that may differ in a file on the `to` side. Only root may
+//   ask for it.
+// PATH_FROM and PATH_TO give the path of a directory.
 
 struct DiffCursor {
-  uint64_t major = 0, minor = 0;  // zeros: the start. For BLOCKS, major is the first index
+  uint64_t major = 0, minor = 0;  // Zeros mean the start. For BLOCKS, `major` is the first index.
 };
 
 struct DiffPath {
-  std::string tail;  // "a/b", or empty
-  InodeId above;     // the directory that it starts from, if the path is long; 0: the top
+  std::string tail;  // Such as "a/b", or empty.
+  InodeId above;     // For a long path, the directory at which `tail` starts. Zero means the top.
 };
 
 struct DiffName {
-  InodeId directory;  // 0: this is the top
-  DiffPath path;      // of that directory
+  InodeId directory;  // Zero if this name stands for the top itself.
+  DiffPath path;      // The path of `directory`.
   std::string name;
-  Attr attr;           // `ino` is the name server's number, and does not count
-  std::string target;  // of a symbolic link
+  Attr attr;           // `ino` is the name server's number. No lookup is counted.
+  std::string target;  // Set for a symbolic link.
 };
 
 struct DiffEntry {
   using Kind = schema::DiffPage::Entry::Kind;
   Kind kind = Kind::CHANGED;
   std::optional<DiffName> from, to;
-  // REMOVED and ADDED are about one name. The other side has a name of the same inode, if it has any.
-  // CHANGED has the first name on each side.
+  // REMOVED and ADDED concern one name. The other side then holds a name of the same inode, if the
+  // inode has any there. CHANGED holds the first name on each side.
 
-  bool renamed = false;  // the two names replace each other; each has its entry
-  bool first = false;    // this is the inode's first name on its side
+  bool renamed = false;  // The two names replace each other. Each has its own entry.
+  bool first = false;    // This is the inode's first name on its side.
 
-  // Of CHANGED. A directory whose entries differ may have neither.
+  // These two apply to CHANGED. A directory whose entries differ may have neither set.
   bool contents = false;
-  bool attributes = false;  // mode, owner, group, mtime or extended attributes
+  bool attributes = false;  // Mode, owner, group, mtime or extended attributes.
 
-  bool walkFrom = false, walkTo = false;  // a directory whose entries only that side has
+  bool walkFrom = false, walkTo = false;
+  // Set for a directory whose entries only that side has, so that it must be walked.
 };
 
 struct DiffPage {
   std::vector<DiffEntry> entries;
   std::vector<uint64_t> blocks;
   DiffPath path;
-  std::optional<DiffCursor> next;  // none: this is the last page. Any page may be empty
+  std::optional<DiffCursor> next;  // Unset on the last page. Any page may be empty.
 };
 
 }  // namespace dfs

@@ -1,7 +1,7 @@
 #pragma once
-// Whether files can be read, found out without reading them (J10).
+// Finds out whether files can be read, without reading them (J10).
 //
-// Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
+// Thread: the loop's. Owner: the Vfs. Calls wait, and may be cancelled, like those of the Vfs.
 
 #include "fuse-client/vfs/vfs.h"
 
@@ -9,9 +9,11 @@ namespace dfs {
 
 enum class Integrity {
   WHOLE,
-  UNAVAILABLE,  // a store that is down may have the missing data
+  UNAVAILABLE,  // A store that is down may have the missing data.
   LOST,
-  ROLLED_BACK,  // lost, because a restore of the metadata has brought it back without its data (F13)
+
+  ROLLED_BACK,
+  // Lost, because a restore of the metadata has brought the file back without its data (F13).
 };
 
 class IntegrityChecks {
@@ -20,13 +22,13 @@ class IntegrityChecks {
 
   enum class Depth {
     ASK_STORES,
-    KNOWN_LOSSES,  // asks only the chains that the leader suspects
+    KNOWN_LOSSES,  // Asks only the chains that the leader suspects.
   };
   virtual kj::Promise<Outcome<Integrity>> check(InodeId file, Depth depth) = 0;
-  // Of a regular file as committed: a live one, or one of history or a snapshot.
+  // Checks the committed state of a regular file, which may be live, in history or in a snapshot.
 
   virtual kj::Promise<Outcome<bool>> suspectsLoss() = 0;
-  // False: with KNOWN_LOSSES every file is whole, or ROLLED_BACK.
+  // If this returns false, check() with KNOWN_LOSSES finds every file WHOLE or ROLLED_BACK.
 };
 
 }  // namespace dfs

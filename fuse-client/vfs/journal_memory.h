@@ -23,7 +23,8 @@ namespace dfs {
 
 class JournalMemory final : private kj::ArrayDisposer {
  public:
-  static constexpr uint32_t kExtentBytes = kWriteBytesMax + 4096;  // a write with its headers
+  static constexpr uint32_t kExtentBytes = kWriteBytesMax + 4096;
+  // Fits the largest write with its headers.
 
   struct Place {
     uint64_t extent = 0;  // The offset of the mapping in the file.
@@ -38,25 +39,28 @@ class JournalMemory final : private kj::ArrayDisposer {
 
   // These three throw if the memory cannot be mapped.
   kj::Array<kj::byte> receiveBuffer();
-  // A whole extent, which may outlive this. store() keeps a large part of it without a copy; from
-  // then on the caller must not write to it.
-  // These two REQUIRE at least one byte.
+  // Returns a whole extent, which may outlive this object. store() keeps a large part of such a
+  // buffer without copying it, and from then on the caller must not write to the buffer.
+
+  // REQUIRES for the next two: at least one byte.
   kj::Array<kj::byte> store(kj::ArrayPtr<const kj::byte> bytes);
-  kj::Array<kj::byte> adopt(Place place, uint32_t bytes);  // A predecessor has stored them there.
+  kj::Array<kj::byte> adopt(Place place, uint32_t bytes);
+  // Takes over the bytes that a predecessor has stored at `place`.
   Place placeOf(kj::ArrayPtr<const kj::byte> stored) const;
 
   uint64_t wastedBytes() const { return usedBytes_ - std::min(usedBytes_, storedBytes_); }
-  // An extent is reused only as a whole, so this much is occupied beside the arrays.
+  // Returns the memory that is occupied in addition to the arrays, because an extent is reused only
+  // as a whole.
   void trim();  // Releases all memory that no array uses.
 
  private:
   struct Extent {
     uint64_t offset;
     uint32_t bytes;
-    kj::Array<kj::byte> mapping;  // It is a buffer of shared_bytes.h.
+    kj::Array<kj::byte> mapping;  // A shared buffer (shared_bytes.h).
     uint32_t arrays = 0;
   };
-  using Extents = std::map<kj::byte*, Extent>;  // by address
+  using Extents = std::map<kj::byte*, Extent>;  // By address.
 
   Extents::iterator mapExtent(uint64_t offset, uint32_t bytes);
   Extents::iterator unusedExtent(uint32_t bytes);
@@ -66,7 +70,7 @@ class JournalMemory final : private kj::ArrayDisposer {
 
   kj::AutoCloseFd file_;
   uint64_t fileBytes_ = 0;
-  std::map<uint64_t, kj::byte*> addresses_;  // of all extents, by offset
+  std::map<uint64_t, kj::byte*> addresses_;  // Of all extents, by offset.
   // KJ disposes of arrays through a const method.
   mutable Extents extents_;
   mutable std::vector<kj::byte*> unused_;  // The last of these is the likeliest to be in a cache.

@@ -13,26 +13,28 @@ namespace dfs {
 
 class LoadThrottle {
  public:
-  static constexpr uint64_t kBurstMs = 500;  // of unused rate that a bucket saves
+  static constexpr uint64_t kBurstMs = 500;  // A bucket saves up unused rate for this long.
   static constexpr uint64_t kDebtMsMax = 30'000;
 
   explicit LoadThrottle(kj::Timer& timer) : timer_(timer) {}
 
-  void setShares(
-      const LoadShares& shares);  // new buckets are empty, and the others keep their debt
+  void setShares(const LoadShares& shares);
+  // New buckets start empty, and the others keep their debt.
   bool empty() const { return buckets_.empty(); }
-  void charge(uint32_t uid, const LoadCounts& counts);  // to the user and to the machine
+  void charge(uint32_t uid, const LoadCounts& counts);  // Charges both the user and the machine.
   LoadShares takeUsed(uint64_t windowMs);
-  // Since the last call, which was so long ago. A debt counts as used while it is being paid.
+  // Returns the rates used since the last call, which was `windowMs` ago. A debt counts as used
+  // while it is being paid.
 
-  // kinds: the fields that are not 0.
+  // These two consider only the kinds of load whose field in `kinds` is not 0.
   bool limits(uint32_t uid, const LoadCounts& kinds) const;
-  uint64_t waitMs(uint32_t uid, const LoadCounts& kinds) const;  // until the present debt is paid
+  uint64_t waitMs(uint32_t uid, const LoadCounts& kinds) const;
+  // Returns the time until the present debt is paid.
 
  private:
   struct Bucket {
-    double perSec = 0;  // 0: not limited
-    double debt = 0;    // at `since`; negative: saved
+    double perSec = 0;  // Zero means unlimited.
+    double debt = 0;    // The debt at `since`. It is negative if the bucket has savings.
     double unreported = 0;
     kj::TimePoint since = kj::origin<kj::TimePoint>();
 
@@ -42,7 +44,7 @@ class LoadThrottle {
   };
 
   kj::Timer& timer_;
-  std::map<uint32_t, std::array<Bucket, 3>> buckets_;  // as in LoadShares
+  std::map<uint32_t, std::array<Bucket, 3>> buckets_;  // Keyed and indexed as in LoadShares.
 };
 
 }  // namespace dfs

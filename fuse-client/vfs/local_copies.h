@@ -1,5 +1,5 @@
 #pragma once
-// Where a mount keeps unsaved files on its own machine, if the cluster takes no copy of them (S8).
+// Where a mount keeps unsaved files on its own machine, if the cluster refuses a copy of them (S8).
 //
 // Thread: the loop's.
 
@@ -17,7 +17,7 @@ class LocalCopies {
   };
   virtual ~LocalCopies() noexcept(false) = default;
   virtual kj::Promise<Outcome<Made>> create(std::string name, uint32_t uid) = 0;
-  // An empty file with a durable name, which only that user can read.
+  // Creates an empty file with a durable name, which only that user can read.
 };
 
 }  // namespace dfs

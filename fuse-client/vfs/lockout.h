@@ -1,5 +1,6 @@
 #pragma once
-// While this machine's key is revoked, every call fails with ACCESS instead of waiting (A19).
+// While this machine's key is revoked, every call fails with ACCESS instead of waiting (A19). The
+// same holds after the end of a session that no other may follow (SessionOptions::isSingle).
 //
 // Thread: the loop's. Owner: Session; outlives the calls that it guards.
 
@@ -13,7 +14,8 @@ namespace dfs {
 class Lockout {
  public:
   void arm() { isArmed_ = true; }
-  // The session has a key. Without one there is nothing to revoke, and calls are not watched.
+  // Call it once a lockout is possible, as when the session has a key. Until then calls are not
+  // guarded.
   void begin(std::string reason) {
     isArmed_ = true;
     reason_ = kj::mv(reason);
@@ -26,7 +28,7 @@ class Lockout {
 
   template <typename T, typename Instead>
   kj::Promise<T> guard(kj::Promise<T> work, Instead instead) {
-    // Drops the work when a lockout begins, and answers what `instead` returns.
+    // Drops the work when a lockout begins, and returns the result of `instead`.
     if (!isArmed_) return kj::mv(work);
     if (isActive()) return kj::evalLater(kj::mv(instead));
     return work.exclusiveJoin(began_.next().then(kj::mv(instead)));

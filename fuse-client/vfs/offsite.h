@@ -1,8 +1,8 @@
 #pragma once
-// What mirrors and backups need of the cluster (docs/design/off-site.md).
+// What mirrors and backups need from the cluster (docs/design/off-site.md).
 //
-// Thread: the loop's. Owner: the Vfs. Calls wait and may be given up as the Vfs's own.
-// All calls: PERM unless the caller is an administrator (quotas.h).
+// Thread: the loop's. Owner: the Vfs. Calls wait, and may be cancelled, like those of the Vfs.
+// All calls fail with PERM unless the caller is an administrator (quotas.h).
 
 #include "common/base/offsite.h"
 #include "fuse-client/vfs/past.h"
@@ -13,11 +13,11 @@ namespace dfs {
 struct OffsiteRecords {
   std::vector<MirrorInfo> mirrors;
   std::vector<BackupJob> backupJobs;
-  Time now;  // the cluster's clock
+  Time now;  // By the cluster's clock.
 };
 
 struct PathSettings : DirectorySettings {
-  std::string path;  // "a/b", or empty; cut at kTargetBytesMax
+  std::string path;  // Such as "a/b", or empty. It is cut at kTargetBytesMax.
   std::optional<KeepRule> keepRule;
 };
 
@@ -28,25 +28,31 @@ class Offsite {
   virtual kj::Promise<Outcome<OffsiteRecords>> records(Caller caller) = 0;
   virtual kj::Promise<Outcome<std::vector<PathSettings>>> settingsBelow(InodeId directory,
                                                                         Caller caller) = 0;
-  // What a copy of its files lacks. The directory comes first, with the rule that applies to it.
+  // Returns the settings in the directory's tree, which a copy of its files lacks. The directory
+  // itself comes first, with the retention rule that applies to it.
 
-  // REQUIRES for these four: VfsOptions::singleSession, or a receiver could outlive its claim (E4).
-  using Evicted = std::vector<std::string>;  // sessions, which may have unsaved work in the tree
+  // REQUIRES for the next four calls: VfsOptions::singleSession. Otherwise a receiver could outlive
+  // its claim (E4).
+  using Evicted = std::vector<std::string>;
+  // Evicted sessions, which may have unsaved work in the tree.
+
   virtual kj::Promise<Outcome<Evicted>> addMirror(MirrorInfo mirror, Caller caller) = 0;
-  // It seals the directory and claims it.
-  // EXIST: it is in a mirror, or has one below. PERM: it is the cluster's root. OVERFLOW:
-  // kMirrorsMax. BUSY: clients did not return their leases.
+  // Seals the directory against changes by others (E3), and claims it. Fails with EXIST if the
+  // directory is in a mirror or has one below it, with PERM if it is the cluster's root, with
+  // OVERFLOW beyond kMirrorsMax mirrors, and with BUSY if clients did not return their leases.
   virtual kj::Promise<Errno> claimMirror(InodeId directory, bool force, Caller caller) = 0;
-  // From now on only this session may change the tree. NO_ENT: it is no mirror. BUSY: another
-  // receiver is at work; `force` ends its session.
+  // Makes this session the only one that may change the tree. Fails with NO_ENT if the directory is
+  // no mirror, and with BUSY if another receiver is at work; `force` ends that receiver's session.
   virtual kj::Promise<Errno> putMirror(MirrorInfo mirror, Caller caller) = 0;
   virtual kj::Promise<Errno> removeMirror(InodeId directory, Caller caller) = 0;
-  // Both after a claim. Removing unseals the directory.
+  // Both need a claim first. removeMirror() unseals the directory.
 
   virtual kj::Promise<Errno> putBackupJob(BackupJob job, Caller caller) = 0;
-  // Replaces the one of that directory and name. INVAL: the name is no file name. OVERFLOW:
-  // kBackupJobsMax. The record ends with its directory.
-  virtual kj::Promise<Errno> removeBackupJob(BackupJob job, Caller caller) = 0;  // OK if it is gone
+  // Replaces the job with the same directory and name. The record is removed with its directory.
+  // Fails with INVAL if the name is no valid file name, and with OVERFLOW beyond kBackupJobsMax
+  // jobs.
+  virtual kj::Promise<Errno> removeBackupJob(BackupJob job, Caller caller) = 0;
+  // Succeeds also if the job is gone.
 };
 
 }  // namespace dfs

@@ -13,7 +13,8 @@ constexpr bool isOldInode(InodeId ino) {
 }
 
 Task<Errno> mayReadOldXattrs(Vfs& vfs, InodeId ino, Caller caller);
-// ACCESS: the user may not open or list it. The mode must be checked as well.
-// REQUIRES: it was looked up below `.snap`.
+// Fails with ACCESS if the user may not open or list the inode. The caller must check the mode as
+// well.
+// REQUIRES: the inode was looked up below `.snap`.
 
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// What a user may do with an inode, where no kernel stands between to ask.
+// Checks what a user may do with an inode, for callers that have no kernel to do so.
 //
 // Thread: any; values only.
 
@@ -9,7 +9,7 @@
 namespace dfs {
 
 bool permits(const Attr& attr, const Acl& acl, const Caller& caller, uint32_t want);
-// Whether its mode and access list (empty: it has none) let the caller do all of `want`: 4 to read, 2 to write, 1 to search. Root
-// may.
+// Returns whether the inode's mode and ACL (empty if it has none) let the caller do all of `want`:
+// 4 to read, 2 to write, 1 to search. Root (Caller::isFullRoot()) may do everything.
 
 }  // namespace dfs

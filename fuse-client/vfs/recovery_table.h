@@ -1,6 +1,6 @@
 #pragma once
-// What a mount's successor needs after a crash, kept up to date in shared memory (U6). Only the
-// program that wrote a table reads it, so its layout is no format.
+// The state that a mount's successor needs after a crash, kept up to date in shared memory (U6).
+// Only the program that wrote a table reads it, so its layout is not a versioned format.
 //
 // Thread: the loop's. Owner: CrashRecovery; it outlives all Recorders.
 // Invariant: whenever the process dies, each record has its old or its new value.
@@ -19,7 +19,8 @@
 namespace dfs {
 
 enum class RecordKind : uint32_t {
-  // The value's type in mount_state.capnp, if it has one; and the key.
+  // Each comment gives the value's type in mount_state.capnp, if there is a value, and then the
+  // key.
   MOUNT,             // MountState, with what never changes
   SESSION,           // SessionState
   OP_LOG,            // ClientState, with the state of unsynced metadata
@@ -55,7 +56,7 @@ class RecoveryTable {
   JournalMemory& journal() { return journal_; }
   using Fill = kj::FunctionParam<void(capnp::MessageBuilder&)>;
   void put(RecordKind kind, uint64_t key, Fill fill) noexcept;
-  // Without memory the process ends: going on would make the table wrong.
+  // Aborts the process if memory runs out, since going on would leave the table wrong.
   void erase(RecordKind kind, uint64_t key);
 
  private:
@@ -66,13 +67,13 @@ class RecoveryTable {
   JournalMemory journal_;
   size_t usedBytes_ = 0;
   uint64_t sequence_ = 0;
-  std::array<std::unordered_map<uint64_t, size_t>, kRecordKinds> offsets_;  // by key
-  std::map<size_t, std::vector<size_t>> free_;                              // offsets by size
+  std::array<std::unordered_map<uint64_t, size_t>, kRecordKinds> offsets_;  // By key.
+  std::map<size_t, std::vector<size_t>> free_;  // Offsets of free slots, by size.
   capnp::word scratch_[512] = {};
 };
 
 class Recorder {
-  // A value that writes to a table. By default there is none, and it does nothing.
+  // A value that writes to a table. A default-constructed Recorder has no table, and does nothing.
  public:
   Recorder() = default;
   explicit Recorder(RecoveryTable& table) : table_(&table) {}
@@ -96,20 +97,20 @@ class Recorder {
 class RecoveryRecords {
   // The table of a process that has died.
  public:
-  explicit RecoveryRecords(kj::AutoCloseFd table);  // throws if it is damaged
+  explicit RecoveryRecords(kj::AutoCloseFd table);  // Throws if the table is damaged.
   KJ_DISALLOW_COPY(RecoveryRecords);
 
-  std::vector<uint64_t> keys(RecordKind kind) const;  // ascending
+  std::vector<uint64_t> keys(RecordKind kind) const;  // In ascending order.
   uint32_t count(RecordKind kind) const { return of(kind).size(); }
   bool has(RecordKind kind, uint64_t key) const { return of(kind).contains(key); }
   template <typename T> T::Reader get(RecordKind kind, uint64_t key = 0) const {
-    // Default values if there is none.
+    // Returns default values if there is no such record.
     auto found = of(kind).find(key);
     if (found == of(kind).end()) return {};
     return capnp::readMessageUnchecked<T>(found->second.words);
   }
   template <typename ListBuilder> void copy(RecordKind kind, ListBuilder to) const {
-    // REQUIRES: it has count() elements.
+    // REQUIRES: `to` has count() elements.
     using T = capnp::ListElementType<typename ListBuilder::Builds>;
     for (uint32_t i = 0; auto& record : of(kind))
       to.setWithCaveats(i++, capnp::readMessageUnchecked<T>(record.second.words));
@@ -125,7 +126,7 @@ class RecoveryRecords {
   }
 
   SharedMemory memory_;
-  std::array<std::map<uint64_t, Record>, kRecordKinds> records_;  // by key
+  std::array<std::map<uint64_t, Record>, kRecordKinds> records_;  // By key.
 };
 
 }  // namespace dfs

@@ -1,6 +1,6 @@
 #pragma once
-// The `soft` mount option: a call fails with IO if it takes longer than the timeout. With or without it,
-// a call fails during a Lockout.
+// The `soft` mount option: a call fails with IO if it takes longer than the timeout. A timeout of 0
+// means no limit. With or without the option, a call fails during a Lockout.
 //
 // Thread: the loop's; a value.
 
@@ -13,7 +13,7 @@ namespace dfs {
 class SoftTimeout {
  public:
   SoftTimeout(Clock& clock, uint64_t timeoutMs, Lockout& lockout)
-      : clock_(clock), timeoutMs_(timeoutMs), lockout_(lockout) {}  // 0: never
+      : clock_(clock), timeoutMs_(timeoutMs), lockout_(lockout) {}
 
   template <typename T> kj::Promise<T> operator()(kj::Promise<T> work) const {
     work = lockout_.guard(kj::mv(work));

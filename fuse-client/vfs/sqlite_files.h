@@ -1,6 +1,6 @@
 #pragma once
-// Recognizes SQLite's locks and files (V11). It locks DATABASE and DATABASE-shm, and these locks
-// protect DATABASE-journal and DATABASE-wal too.
+// Recognizes SQLite's locks and files (V11). SQLite locks DATABASE and DATABASE-shm, and these
+// locks protect DATABASE-journal and DATABASE-wal too.
 //
 // Thread: any; pure functions.
 
@@ -12,7 +12,8 @@
 namespace dfs {
 
 inline std::optional<std::string> sqliteDatabaseOf(const std::string& locked, LockSpan span) {
-  // The name of the database, if a lock of that span in a file of that name looks like SQLite's.
+  // Returns the name of the database, if a lock of that span in a file of that name looks like
+  // SQLite's.
   constexpr LockSpan kInDatabase{0x40000000, 0x400001ff}, kInIndex{120, 128};
   bool isIndex = locked.ends_with("-shm");
   auto bytes = isIndex ? kInIndex : kInDatabase;
@@ -21,7 +22,7 @@ inline std::optional<std::string> sqliteDatabaseOf(const std::string& locked, Lo
 }
 
 inline bool mayBePartOf(const std::string& name, const std::string& database) {
-  // An empty name is unknown.
+  // An empty name is unknown, and may match anything.
   return name.empty() || database.empty() || name == database || name.starts_with(database + "-");
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// Names, callers and attributes of vfs.h to and from the wire.
+// Converts the names, callers and attributes of vfs.h to and from their wire forms.
 //
 // Thread: any.
 

@@ -1,8 +1,8 @@
 #pragma once
 // fallocate: allocates space, zeroes ranges and punches holes.
 //
-// Work goes in pieces, each with a lease and locks of its own, so that a large request holds up neither a recall nor another writer,
-// and ends where it is when its caller is killed.
+// The work is done in pieces, each of which takes the lease and the locks anew. So a large request
+// holds up neither a recall nor another writer, and stops part way when its caller is killed.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -24,9 +24,10 @@ class Allocator {
             ZeroWriter& zeros, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Allocator);
 
-  using Range = std::pair<uint64_t, uint64_t>;  // bytes: [first, second)
+  using Range = std::pair<uint64_t, uint64_t>;  // The bytes [first, second).
   Task<Errno> fallocate(kj::Own<File> file, SpaceChange change, Range range, bool keepSize,
-                        Requester requester);  // as Vfs::fallocate
+                        Requester requester);
+  // Implements Vfs::fallocate().
 
  private:
   Task<Errno> mayFit(InodeId ino, uint64_t bytes);
@@ -38,7 +39,7 @@ class Allocator {
                       Growth* growth = nullptr);
   // Locks the file and drops its privileges.
   Task<Errno> erase(kj::Own<File> file, SpaceChange change, Range range, Requester requester);
-  // Runs one of the following under the exclusive I/O lock.
+  // Runs zero() or punchHole() under the exclusive I/O lock.
   Task<Errno> zero(LeasedFile& leased, Range range);
   Task<Errno> punchHole(LeasedFile& leased, Range range);
 

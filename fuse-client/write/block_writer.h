@@ -1,9 +1,11 @@
 #pragma once
-// Writes bytes into a file's blocks and keeps its block list in step: allocates blocks, copies shared ones (G7), moves off full chains
-// (R6), takes a growing file off the SSDs (J3), and waits for space that is about to be freed (P4).
+// Writes bytes into a file's blocks and keeps its block map in step. It allocates blocks, copies
+// shared ones (G7), moves blocks off full chains (R6), takes a growing file off the SSDs (J3), and
+// waits for space that is about to be freed (P4).
 //
-// Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their references and bytes outlive them. IO: the session has ended,
-// or the file was interrupted (S8).
+// Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their reference
+// arguments and data must outlive them. Calls fail with IO if the session has ended or the file was
+// interrupted (S8).
 
 #include "common/base/env.h"
 #include "fuse-client/file/file_table.h"
@@ -29,36 +31,41 @@ class BlockWriter {
   Task<Outcome<uint32_t>> write(LeasedFile& leased, uint64_t offset,
                                 kj::ArrayPtr<const kj::byte> bytes, const WriteMode& mode,
                                 uint64_t hurries = WriteWindow::kHurried);
-  // hurries: for WriteWindow::departure(), of a write that may be deferred.
-  enum class Old { KEPT, CLEARED };  // what else the block holds
+  // For a write that may be deferred, `hurries` is WriteWindow::hurries() at its arrival, and is
+  // passed to WriteWindow::departure().
+  enum class Old { KEPT, CLEARED };  // What becomes of the block's other contents.
   kj::Promise<Errno> updateLocked(LeasedFile& leased, uint64_t index, BlockUpdate change,
                                   Old old = Old::KEPT, bool waitsForSpace = true);
-  // REQUIRES: the block's lock; its row is known.
-  // The row grows to change.end(), which with CLEARED must reach the row's end.
-  // change.sync is dropped where it would save nothing.
-  // NOT_SUP: the row is unchanged, and plain writes must do the work.
+  // Applies `change` to one block. The block map entry grows to change.end(), which with CLEARED
+  // must reach the entry's end. change.sync is dropped where it would save nothing. After NOT_SUP
+  // the entry is unchanged, and plain writes must do the work.
+  // REQUIRES: the caller holds the block's lock, and its block map entry is loaded.
   bool roomFor(File& file, uint64_t offset, uint64_t bytes);
   bool awaitsSize(File& file, uint64_t end);
-  // The place of a write that ends there depends on whether more follows (J3), so it is best deferred.
+  // Returns true if the placement of a write that ends at `end` depends on whether more follows
+  // (J3), so that the write is best deferred.
   Task<Outcome<QuotaCharge>> charge(LeasedFile& leased, uint64_t offset, uint64_t bytes,
                                     bool mayOverdraw = false);
-  // For what a write of that range would allocate. QUOTA.
+  // Charges the quota for what a write of that range would allocate, or fails with QUOTA.
 
  private:
   struct Updating;
 
   Task<Errno> writeQueued(LeasedFile& leased, uint64_t index, QueuedWrites::Write write,
                           uint64_t hurries);
-  // Each of these tries one place, and changes the row if it succeeds.
+  // Each of these changes the block map entry if it succeeds.
   Task<Errno> tryChains(LeasedFile& leased, uint64_t index, BlockUpdate change, Old old,
                         bool waitsForSpace);
-  Task<Errno> updateOnBase(Updating& updating);  // a new block that shares the old one's units (B7)
+  Task<Errno> updateOnBase(Updating& updating);
+  // Writes to a new block that shares the old one's units (B7).
   Task<Errno> updateElsewhere(Updating& updating, kj::Maybe<ChainId> notOn);
   Task<Errno> send(Updating& updating, BlockId block, uint32_t clearFrom, BlockId base = {});
   Task<void> moveFirstBlock(LeasedFile& leased, bool isLocked);
-  // Tries once to copy a provisional block to where large ones go. isLocked: the caller has its lock.
+  // Tries once to copy a small file's provisional first block to where large files go. `isLocked`
+  // means that the caller holds the block's lock.
   Task<uint64_t> expectedSpace(StoragePolicy policy);
-  // On full disks: at most so many bytes are about to be freed, of history and of what was just removed or truncated.
+  // For full disks. Returns an upper bound on the bytes that are about to be freed, from history
+  // and from files that were just removed or truncated.
 
   Env& env_;
   Session& session_;

@@ -1,5 +1,6 @@
 #pragma once
-// Repeats and commits the writes of a file that was interrupted, unless they conflict with what others did since (S8).
+// Repeats and commits the writes of a file that was interrupted, unless they conflict with what
+// others did since (S8).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -18,7 +19,7 @@ struct UnsavedFile {
   InodeId ino;
   Contents contents;
   WorkOrigin origin;
-  InodeMap::Name name;  // the last one known here; may be empty
+  InodeMap::Name name;  // The last name that this client knows. May be empty.
   File::Ownership owner;
   bool mayHaveAcl;
 
@@ -26,15 +27,18 @@ struct UnsavedFile {
     uint64_t era, connection;
   };
   std::optional<Reservation> reservation = {};
-  // The leader keeps other sessions out of the file while that era and connection last.
+  // The leader keeps other sessions out of the file while that session generation and connection
+  // last.
   std::optional<DataVersion> pagesVersion = {};
-  // It had no lease, and has only pages of a mapping, which were read from that version.
+  // Set if the mount had no lease on the file, and has only dirty pages of a mapping. They were
+  // read from this version.
 
   bool isUnmodified(const Contents& now, const Attr& attr, const DataVersion& version,
                     schema::Session::Writer writer) const;
-  // By others. Size and times decide where the name server does not remember who wrote last.
+  // Returns whether no other session has modified the file. Size and times decide if the name
+  // server does not remember who wrote last.
   void takeBlocksOf(const Contents& now);
-  // For a recovered copy, in place of a block list that is not known.
+  // If the file's own block map is incomplete, takes that of `now` instead, for a recovered copy.
 };
 
 class JournalReplay {
@@ -44,12 +48,13 @@ class JournalReplay {
   KJ_DISALLOW_COPY(JournalReplay);
 
   Task<Errno> commit(kj::Own<File> file, UnsavedFile& unsaved);
-  // BUSY: others have modified or removed the file, a lock has passed on, or the file is open to
-  // more users than the writer had arranged, or still lies where he had taken it from.
+  // Fails with BUSY if others have modified or removed the file, or a lock has passed to another
+  // session. It also does if the file is open to more users than the writer had arranged, or is
+  // still in the directory from which the writer had moved it.
   // REQUIRES: the file is recovering(), which keeps other changes out; `unsaved` outlives the task.
   Task<Errno> loadCommitted(kj::Own<File> file, UnsavedFile& unsaved);
-  // Makes `unsaved` the file as the name server has it. BUSY: others wrote it last, or a lock has
-  // passed on. REQUIRES: the same.
+  // Sets `unsaved` to the file as the name server has it. Fails with BUSY if another session wrote
+  // it last, or a lock has passed to another session. The requirements are those of commit().
 
  private:
   Task<Errno> checkConflicts(LeasedFile& leased, UnsavedFile& unsaved, Attr attr,

@@ -1,6 +1,6 @@
 #pragma once
-// Records changes in their file's WriteJournal, so that they can be repeated after an interruption (S8), and keeps all journals within their memory
-// budget.
+// Records changes in their file's WriteJournal, so that they can be repeated after an interruption
+// (S8), and keeps all journals within their memory budget.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -13,7 +13,8 @@ namespace dfs {
 class Journals {
  public:
   struct Listener {
-    virtual void keepPages(File& file, FileChange pages) = 0;  // for the file's next replay
+    virtual void keepPages(File& file, FileChange pages) = 0;
+    // Keeps the pages for the file's next replay.
 
    protected:
     ~Listener() = default;
@@ -23,17 +24,18 @@ class Journals {
            bool enabled);
   KJ_DISALLOW_COPY(Journals);
 
-  void setListener(Listener& listener) { listener_ = &listener; }  // before the first write
+  void setListener(Listener& listener) { listener_ = &listener; }
+  // Call it before the first write.
   bool enabled() const { return enabled_; }
-  bool overBudget() const {
-    return budget_.exceeded();
-  }  // writers publish before they are answered
+  bool overBudget() const { return budget_.exceeded(); }
+  // While this is true, writers commit their file before they are answered.
   kj::Own<WriteJournal::Entry> add(LeasedFile& leased, FileChange change);  // REQUIRES: enabled()
   void addDone(LeasedFile& leased, FileChange::Kind kind, uint64_t index, uint32_t from,
                uint32_t to);
-  // A range of one block that has been zeroed or allocated.
+  // Records a range of one block that has been zeroed or allocated.
   Errno addStalePages(File& file, uint64_t offset, kj::Array<kj::byte> data);
-  // Takes dirty pages that the kernel has read in a session that has ended. IO: they are lost.
+  // Takes dirty pages that the kernel had read in a session that has ended. Fails with IO if they
+  // cannot be kept, and are therefore lost.
 
  private:
   FileTable& files_;

@@ -1,7 +1,8 @@
 #pragma once
 // Removes a file's set-id bits and capabilities before it is modified, as a local file system does.
 //
-// Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their references outlive them.
+// Thread: the loop's. Owner: Client. Await calls through LeasedFile::wait(); their reference
+// arguments must outlive them.
 
 #include "fuse-client/attr/xattrs.h"
 #include "fuse-client/file/leased_file.h"
@@ -11,9 +12,10 @@
 namespace dfs {
 
 struct Requester {
-  // For whom a file is modified.
-  kj::Maybe<Caller> unprivileged;  // who may not keep set-id bits
-  uint64_t onlyEra = 0;            // of the file locks under which it was asked; 0: any
+  // The party on whose behalf a file is modified.
+  kj::Maybe<Caller> unprivileged;  // Set for a caller whose writes must clear set-id bits.
+  uint64_t onlyEra = 0;
+  // The session generation of the file locks under which the request was made. Zero allows any.
 
   bool allowsEra(uint64_t era) const { return onlyEra == 0 || onlyEra == era; }
 };
@@ -25,12 +27,14 @@ class Privileges {
 
   static bool mustDropSetId(const File& file, const Requester& requester);
 
-  Task<Errno> drop(LeasedFile& leased, const Requester& requester);  // both of the following
-  Task<Errno> dropCapability(LeasedFile& leased);                    // also for root
+  Task<Errno> drop(LeasedFile& leased, const Requester& requester);
+  // Calls the next two as needed.
+  Task<Errno> dropCapability(LeasedFile& leased);  // Applies to root too.
   Task<Errno> dropSetId(LeasedFile& leased, const Requester& requester);
   // REQUIRES: mustDropSetId()
   Task<Errno> dropSetIdUnleased(InodeId ino, uint32_t uid);
-  // Both bits, so that a restricted client can get the lease (A18). PERM: one is left.
+  // Clears both bits, so that a restricted client can get the lease (A18). Fails with PERM if a bit
+  // remains.
 
  private:
   kj::Promise<Applied> sendDropSetId(InodeId ino, const Caller& caller);

@@ -1,9 +1,12 @@
 #pragma once
-// The writes that wait for a block. A block takes one update at a time (C6), so the first write in its queue takes those behind it along.
+// The writes that wait for a block. A block takes one update at a time (C6), so the first write in
+// its queue is sent in one group with the writes behind it.
 //
-// Thread: the loop's. Owner: BlockWriter, for longer than any Entry. Offsets are within the block.
+// Thread: the loop's. Owner: BlockWriter. The object outlives every Entry. Offsets are within the
+// block.
 // Invariants:
-//   1. Writes leave in order of arrival. Those of one group do not overlap, and their leases were valid when it was formed.
+//   1. Writes leave in order of arrival. The writes of one group do not overlap, and their leases
+//      were valid when the group was formed.
 //   2. A write fails because of another only if both are deferred and one continues the other.
 
 #include "common/cluster/block_update.h"
@@ -25,13 +28,13 @@ class QueuedWrites {
     uint32_t offset;
     kj::ArrayPtr<const kj::byte> data;
     const WriteMode& mode;
-    bool deferred = false;  // it is answered, and may wait for others
+    bool deferred = false;  // The write is already answered, and may wait for others.
     BlockSpan span() const { return {offset, static_cast<uint32_t>(data.size())}; }
   };
 
   struct Group {
     BlockUpdate change;
-    kj::Array<kj::byte> buffer = {};  // holds the data of several writes
+    kj::Array<kj::byte> buffer = {};  // Holds the data if the group has several writes.
     bool failsTogether = true;
   };
 
@@ -42,13 +45,17 @@ class QueuedWrites {
     KJ_DISALLOW_COPY(Entry);
 
     std::optional<Errno> result() const { return result_; }
-    bool isFirst() const;  // REQUIRES: no result
+    bool isFirst() const;  // REQUIRES: the entry has no result yet.
     kj::Promise<void> next() { return changed_.next(); }
-    // It has a result or has become the first; for the first, isDue() has become true.
+    // Resolves when the entry has a result or has become the first. For the first entry, it also
+    // resolves when isDue() has become true.
 
-    // These are for the first.
-    bool isDue() const;  // the queue fills an update, or has a write that is not deferred
-    bool hasWaitedForSpace() const { return waitedForSpace_; }  // in vain, as part of a group
+    // Only the first entry of a queue calls these.
+    bool isDue() const;
+    // Returns true if the queue fills an update or has a write that is not deferred, or if this
+    // write is being retried.
+    bool hasWaitedForSpace() const { return waitedForSpace_; }
+    // Returns true if the write has already waited for space in vain, as part of a group.
     Group gather();
     void finish(const Group& group, Errno err);
     // Gives the group's writes their result, or leaves them queued for smaller groups.
@@ -60,7 +67,7 @@ class QueuedWrites {
 
     QueuedWrites& all_;
     const Block block_;
-    Queue& queue_;  // until it has a result
+    Queue& queue_;  // Valid until the entry has a result.
     const Write write_;
     const LeasedFile& leased_;
     const std::list<Entry*>::iterator at_;
@@ -71,13 +78,14 @@ class QueuedWrites {
     Signal changed_;
   };
 
-  bool hasWaiting(Block block) const;  // writes that are in no group yet
+  bool hasWaiting(Block block) const;
+  // Returns true if the block has writes that are in no group yet.
 
  private:
   struct Queue {
     std::list<Entry*> entries;
     uint64_t bytes = 0;
-    uint32_t urgent = 0;  // entries that are not deferred
+    uint32_t urgent = 0;  // The number of entries that are not deferred.
   };
   std::map<Block, Queue> queues_;
 };

@@ -1,6 +1,6 @@
 #pragma once
-// copy_file_range: whole blocks by reference (G7), the rest through this client. So go the blocks
-// that the target's policy does not accept (J5).
+// Implements copy_file_range. Whole blocks are copied by reference (G7). The other bytes pass
+// through this client, and so do the blocks that the target's policy does not accept (J5).
 //
 // Thread: the loop's. Owner: Client.
 
@@ -27,26 +27,28 @@ class RangeCopier {
     Requester requester;
     WriteMode mode;
   };
-  Task<Outcome<uint64_t>> copyRange(kj::Own<Copy> copy);  // as Vfs::copyRange
+  Task<Outcome<uint64_t>> copyRange(kj::Own<Copy> copy);  // Implements Vfs::copyRange().
 
   struct OldFile {
-    // An inode that only history has, or one in a snapshot.
+    // An inode that exists only in history, or one in a snapshot.
     InodeId ino;
     uint64_t snapshot;
-    BlockMap map;  // has the rows of the range that is copied
+    BlockMap map;  // Has the entries of the range that is copied.
   };
   Task<Outcome<uint64_t>> cloneFromHistory(OldFile from, uint64_t fromOffset, kj::Own<File> to,
                                            uint64_t toOffset, uint64_t bytes, Requester requester);
-  // 0: nothing here can go by reference.
+  // Returns 0 if nothing at this offset can be copied by reference.
 
  private:
   using Which = PendingIo::Which;
 
   struct Cloned {
     uint64_t bytes = 0;
-    uint64_t refusedBytes = 0;  // otherwise: so many at the start lie in other pools
+
+    uint64_t refusedBytes = 0;
+    // If nothing was cloned, this many bytes at the start lie in pools that the target refuses.
   };
-  enum class Zeros { WRITTEN, SKIPPED };  // where they lie past the end of the target
+  enum class Zeros { WRITTEN, SKIPPED };  // What to do with zeros past the end of the target.
 
   Task<Outcome<uint64_t>> copyBytes(Copy& copy, uint64_t bytes, Zeros zeros);
   kj::Promise<Outcome<uint32_t>> write(Copy& copy, uint64_t offset, kj::Array<kj::byte> data);
@@ -65,7 +67,9 @@ class RangeCopier {
   Privileges& privileges_;
   Writer& writer_;
   kj::TaskSet& tasks_;
-  std::pair<InodeId, StoragePolicy> refused_;  // the last source that the name server refused
+
+  std::pair<InodeId, StoragePolicy> refused_;
+  // The last source that the name server refused to clone, and the target's policy.
 };
 
 }  // namespace dfs

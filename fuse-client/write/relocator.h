@@ -2,8 +2,9 @@
 // Moves a file's misplaced blocks to the pools of its policy (J7).
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: the steps are copy, sync, clone into the keeper, commit. Only the last changes the
-// file. A crash before it leaves copies that no row names, and they go with the session (R3).
+// Invariant: the steps are to copy the blocks, sync the copies, clone the old blocks into the
+// keeper (see Policies::convert()), and commit. Only the last step changes the file. A crash before
+// it leaves copies that no block map names, and they are freed with the session (R3).
 
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/lease_recalls.h"
@@ -21,13 +22,14 @@ class Relocator {
 
   Task<Outcome<ConversionStep>> relocate(kj::Own<File> file, uint64_t first, PlacementRule rule,
                                          kj::Own<File> keeper);
-  // One step of Policies::convert(), from the row with that index on. REQUIRES: it is not dropped.
+  // Performs one step of Policies::convert(), from block index `first` on.
+  // REQUIRES: the task is not dropped.
 
  private:
   struct Move {
     uint64_t index;
     FileRow old;
-    BlockId copy = {};  // the last that was tried
+    BlockId copy = {};  // The last new block that was tried.
     std::vector<Written> writes = {};
   };
   using Moves = std::vector<Move>;
@@ -37,7 +39,8 @@ class Relocator {
   Task<Errno> moveBlocks(LeasedFile& leased, Moves& moves, LeasedFile& keeper);
   Task<Errno> copyAndSync(LeasedFile& leased, Moves& moves);
   Task<Errno> copyBlock(LeasedFile& leased, Move& move);
-  Task<Errno> whenStalled(StoragePolicy policy, const Moves& moves);  // yields AGAIN
+  Task<Errno> whenStalled(StoragePolicy policy, const Moves& moves);
+  // Resolves with AGAIN once the copying has stalled.
   Task<Errno> keep(LeasedFile& leased, const Moves& moves, LeasedFile& keeper);
 
   Session& session_;

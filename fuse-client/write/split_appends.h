@@ -1,6 +1,6 @@
 #pragma once
-// Keeps O_APPEND atomic when the kernel splits one write(2) into two WRITEs: holds the lease until the
-// second arrives, or the calling thread must have returned.
+// Keeps O_APPEND atomic when the kernel splits one write(2) into two WRITEs. It holds the lease
+// until the second WRITE arrives, or until the calling thread must have returned.
 //
 // Thread: the loop's. Owner: Client.
 
@@ -15,15 +15,17 @@ class SplitAppends {
   SplitAppends(Clock& clock, KernelCache& kernel, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(SplitAppends);
 
-  static bool mayBeSplit(uint64_t offset, uint64_t bytes, bool direct);  // as the kernel sent it
+  static bool mayBeSplit(uint64_t offset, uint64_t bytes, bool direct);
+  // Takes the offset and size as the kernel sent them.
   void expectRest(LeasedFile& leased, uint64_t request, int32_t tid);
-  // Before that PendingIo::Request is answered.
-  void hurry(bool on) { hurries_ = on; }  // as if all leases were recalled
+  // Call it before the PendingIo::Request with the id `request` is answered.
+  void hurry(bool on) { hurries_ = on; }  // While on, acts as if all leases were recalled.
 
  private:
   Task<void> awaitRest(LeasedFile leased, uint64_t request, int32_t tid);
   bool mayBeInCall(int32_t tid, uint64_t ranNs);
-  // A thread that had run so long when its WRITE was answered: perhaps it has not gone on yet.
+  // Returns true if the thread may still be in its write(2), judging by how little it has run.
+  // `ranNs` is its run time when its WRITE was answered.
 
   Clock& clock_;
   KernelCache& kernel_;

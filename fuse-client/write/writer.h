@@ -1,9 +1,11 @@
 #pragma once
-// write(2): orders a file's writes, takes its lease, and sends them to the stores. Where these have plenty of room the caller is answered
-// first (file/write_window.h); until such a write is done its PendingIo::Request shows it, and an error is reported by flush and fsync.
+// Implements write(2): orders a file's writes, takes its lease, and sends the writes to the stores.
+// If the stores have plenty of room, the caller is answered first (file/write_window.h). Until such
+// a write is done, its PendingIo::Request represents it, and flush and fsync report its error.
 //
 // Thread: the loop's. Owner: Client.
-// Invariant: a write runs to its end even if its caller has gone, so its successor never meets it half done (C6).
+// Invariant: a write runs to its end even if its caller has gone, so the next write never finds it
+// half done (C6).
 
 #include "fuse-client/file/file_leases.h"
 #include "fuse-client/file/file_table.h"
@@ -21,9 +23,9 @@ struct WriteRequest {
   kj::Array<kj::byte> data;
   WriteHow how;
   Requester requester;
-  WriteMode mode;               // instead of how.durable and how.dataOnly
-  bool direct = false;          // not from the kernel's pages
-  kj::Own<Growth> growth = {};  // of a direct write
+  WriteMode mode;               // Takes the place of how.durable and how.dataOnly.
+  bool direct = false;          // The data does not come from the kernel's page cache.
+  kj::Own<Growth> growth = {};  // Set for a direct write.
 };
 
 class Writer {
@@ -32,7 +34,8 @@ class Writer {
          Journals& journals, BlockWriter& blocks, SplitAppends& splitAppends, kj::TaskSet& tasks);
   KJ_DISALLOW_COPY(Writer);
 
-  kj::Promise<Outcome<uint32_t>> write(WriteRequest request);  // how many bytes
+  kj::Promise<Outcome<uint32_t>> write(WriteRequest request);
+  // Returns the number of bytes written.
 
  private:
   using Which = PendingIo::Which;
@@ -46,11 +49,14 @@ class Writer {
   };
 
   Task<void> run(kj::Own<Writing> writing, kj::Own<Reply> reply);
-  bool wasInterrupted(Writing& writing) const;  // since its last attempt began
-  bool hasStalePages(Writing& writing) const;   // They were read in a session that has ended (S3).
+  bool wasInterrupted(Writing& writing) const;
+  // Considers the time since the write's last attempt began.
+  bool hasStalePages(Writing& writing) const;
+  // Returns true if the write's pages were read in a session that has ended (S3).
   Task<Outcome<uint32_t>> perform(Writing& writing, PendingIo::Request& request, Reply& reply);
   Extent accept(LeasedFile& leased, Writing& writing, Extent extent, uint64_t request);
-  // Does all that must precede the reply: mtime, read cache and journal. Returns where the bytes are now.
+  // Updates what must precede the reply: the mtime, the read cache and the journal. Returns the
+  // extent with the bytes' new address.
   void endInJournal(LeasedFile& leased, Writing& writing, uint32_t stored, bool isAnswered);
   // An answered write that has failed interrupts the file, so that the replay deals with it (S8).
   Task<Outcome<uint32_t>> store(LeasedFile& leased, Writing& writing, Extent extent,

@@ -12,7 +12,7 @@
 namespace dfs {
 
 inline UnitSet nonZeroUnits(kj::ArrayPtr<const kj::byte> data) {
-  // REQUIRES: at most kBlockBytes.
+  // REQUIRES: `data` has at most kBlockBytes.
   UnitSet units;
   for (size_t at = 0; at < data.size(); at += kUnitBytes) {
     auto bytes = data.slice(at, std::min<size_t>(at + kUnitBytes, data.size()));
