@@ -20,7 +20,8 @@ class AccessChanges {
   AccessChanges& revoke(std::vector<MachineId> machines);
 
   uint32_t size() const { return static_cast<uint32_t>(fills_.size()); }
-  void writeTo(capnp::List<schema::AccessChange>::Builder list) const;  // of size()
+  void writeTo(capnp::List<schema::AccessChange>::Builder list) const;
+  // REQUIRES: `list` has size() elements.
 
  private:
   using Builder = schema::AccessChange::Builder;
@@ -30,9 +31,9 @@ class AccessChanges {
 };
 
 struct Founding {
-  // What makes a new cluster closed from its first moment.
+  // What a new cluster needs to accept only machines with a key from its first moment.
   Authority authority;
-  MachineId machine;  // the first server
+  MachineId machine;  // The first server.
   std::string name;
   std::string token;
 

@@ -1,5 +1,6 @@
 #pragma once
-// What runs on each machine of a secure cluster, for its administrator. Pure functions of what the leader sees.
+// Reports what runs on each machine of a secure cluster, for its administrator. These are pure
+// functions of what the leader sees.
 //
 // Thread: the loop's.
 
@@ -15,28 +16,33 @@ struct MachineFacts {
   View view;
   std::vector<SessionInfo> sessions;
   GroupFacts group;
-  std::map<MemberId, MachineId> members;  // zero: it has not connected with a key
-  std::set<MachineId> inUse = {};         // by a session, store or name server that answers
+
+  std::map<MemberId, MachineId> members;
+  // The id is zero if the member has not connected with a key.
+
+  std::set<MachineId> inUse = {};
+  // The machines with a session, store or name server that answers.
 };
 
 struct Keyless {
-  std::vector<std::string> nameServers, others;  // "store host2", for people
+  std::vector<std::string> nameServers, others;  // Descriptions for people, such as "store host2".
 };
 Keyless keylessOf(const MachineFacts& facts);
 
 bool runsServer(const MachineFacts& facts, const std::string& host);
 
-std::map<MachineId, std::string> unlistedServers(
-    const MachineFacts& facts);  // with their hosts (A3)
+std::map<MachineId, std::string> unlistedServers(const MachineFacts& facts);
+// Returns the machines in use whose keys the cluster does not list, with their hosts (A3).
 
 std::vector<MachineId> machinesCalled(const MachineFacts& facts, const std::string& nameOrId);
-// Revoked ones only if no other matches, and then the one revoked last.
+// Returns a revoked machine only if no other matches, and then the one that was revoked last.
 std::vector<MemberInfo> nameServersOn(const MachineFacts& facts, const MachineId& machine);
 size_t chainsOnlyOn(const MachineFacts& facts, const MachineId& machine);
-// Those whose every current replica is on that machine.
+// Counts the chains whose current replicas are all on that machine.
 
-std::string rightsText(Role role, const Restrictions& restrictions);  // "client, /x, read-only"
+std::string rightsText(Role role, const Restrictions& restrictions);
+// Returns a text such as "client, only /x, read-only".
 std::string securityJson(const MachineFacts& facts, meta::AccessTables tables, int64_t nowSec);
-// As Security.status.
+// Returns the reply to Security.status.
 
 }  // namespace dfs

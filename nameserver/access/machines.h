@@ -1,9 +1,10 @@
 #pragma once
-// The leader's administration of a secure cluster: invitations, revocation, rotation and conversion (A6, A10 to A13).
+// The leader's administration of a secure cluster: invitations, revocation, rotation and conversion
+// (A6, A10 to A13).
 //
 // Thread: the loop's. Owner: Leader; lives for one term, and its calls end with it.
 // Invariants:
-//   1. One command at a time, each computed from the state as it is after the one before.
+//   1. Commands run one at a time, and each is computed from the state after the previous one.
 //   2. A committed change is enforced at this name server before it is answered.
 
 #include "common/net/access.h"
@@ -15,10 +16,10 @@
 namespace dfs {
 
 struct SecurityReply {
-  // As the methods of schema::Security answer.
+  // The reply of a method of schema::Security.
   Errno err = Errno::OK;
   std::string text = {};
-  std::string value = {};  // an invitation, a phrase, a token or JSON
+  std::string value = {};  // An invitation, a recovery phrase, a token or JSON.
   Certificates certificates = {};
   meta::MachineRecord machine = {};
 };
@@ -39,7 +40,7 @@ class Machines {
  public:
   struct Group {
     std::function<GroupFacts()> facts;
-    std::function<MachineId(MemberId)> machineOf;  // of another member
+    std::function<MachineId(MemberId)> machineOf;  // Returns the machine of another member.
     std::function<kj::Promise<GroupAnswer>(MemberId, bool planOnly)> remove;
   };
 
@@ -49,8 +50,8 @@ class Machines {
   KJ_DISALLOW_COPY(Machines);
 
   using Command = kj::Function<Task<SecurityReply>(Machines&)>;
-  kj::Promise<SecurityReply> run(RpcCaller caller,
-                                 Command command);  // one of the following, in its turn
+  kj::Promise<SecurityReply> run(RpcCaller caller, Command command);
+  // Runs `command`, which calls one of the methods below, after all earlier commands.
 
   Task<SecurityReply> enroll(RpcCaller caller, std::string secret, std::string publicKey,
                              std::string name);
@@ -67,7 +68,8 @@ class Machines {
   Task<SecurityReply> token(RpcCaller caller, bool renew);
 
   bool awaitsRevocations(const RpcCaller& caller);
-  // The metadata was restored, and the stores may yet report that this caller is revoked (A12).
+  // Returns true if the metadata was restored, and the stores may yet report that this caller is
+  // revoked (A12).
 
  private:
   Task<SecurityReply> inTurn(RpcCaller caller, Command command);

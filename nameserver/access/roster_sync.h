@@ -14,14 +14,14 @@ class RosterSync {
   RosterSync(Env& env, Queries& queries);
   KJ_DISALLOW_COPY(RosterSync);
 
-  void update();  // now, and not only within a tenth of a second
+  void update();  // Updates at once, instead of at the next poll, which is up to 0.1 s away.
 
  private:
   Task<void> poll();
 
   Env& env_;
   Queries& queries_;
-  uint64_t version_ = 0;  // of the AccessRecord that Trust has
+  uint64_t version_ = 0;  // The version of the AccessRecord that Trust has.
   kj::Promise<void> polling_ = nullptr;
 };
 

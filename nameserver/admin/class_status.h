@@ -13,10 +13,10 @@ namespace dfs {
 
 std::vector<status::ClassSpace> describeClasses(Placement& cluster, Queries& queries,
                                                 const OldDataMeter& meter, const Space& whole);
-// whole: the space of the default policy.
+// `whole` is the space of the default policy.
 
 void addClassMetrics(const std::vector<status::ClassSpace>& classes, MetricsWriter& out);
-// Nothing unless there are stores of both.
+// Adds nothing unless there are stores of both classes.
 
 std::optional<status::Policies> describePolicies(const PolicySummary& summary);
 void addPolicyMetrics(const PolicySummary& summary, MetricsWriter& out);

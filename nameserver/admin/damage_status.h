@@ -1,5 +1,5 @@
 #pragma once
-// What status says of damage to the name servers' own data (N12, N13). Pure.
+// What the status reports about damage to the name servers' own data (N12, N13). Pure functions.
 
 #include "nameserver/admin/group_status.h"
 #include "nameserver/group/refill.h"
@@ -12,9 +12,11 @@ inline constexpr const char* kLoneDamageAdvice =
     "there are other name servers, empty the data directory and run `dfs join` instead";
 
 void addDamageHealth(const GroupFacts& facts, int64_t nowSec, std::vector<HealthSentence>& all);
-// As the leader sees it: NAMESERVER_DAMAGED, NAMESERVERS_DIFFER, and the notice NAMESERVER_REPAIRED.
+// Adds NAMESERVER_DAMAGED, NAMESERVERS_DIFFER and the notice NAMESERVER_REPAIRED, as the leader
+// sees them.
 
 status::Cluster refillStatus(Clock& clock, const std::string& name, const Refill& refill);
-// Of a member that is closed for its damage: NAMESERVER_DAMAGED.
+// Returns the status of a member that does not serve because its data is damaged. It reports
+// NAMESERVER_DAMAGED.
 
 }  // namespace dfs

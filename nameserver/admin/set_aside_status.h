@@ -1,5 +1,6 @@
 #pragma once
-// What status says of versions of blocks that may have been synced, and that their chains lack (C17, B14).
+// What the status reports about block versions that may have been synced, but that their chains
+// lack (C17, B14).
 //
 // Thread: the loop's. It reads a bounded number of records.
 
@@ -9,6 +10,6 @@ namespace dfs {
 
 void addSetAsideHealth(StoreAccess& cluster, Kv& kv, Queries& queries,
                        std::vector<HealthSentence>& all);
-// VERSIONS_SET_ASIDE, and the notice FILES_ROLLED_BACK. Both name the first files.
+// Adds VERSIONS_SET_ASIDE and the notice FILES_ROLLED_BACK. Both name the first affected files.
 
 }  // namespace dfs

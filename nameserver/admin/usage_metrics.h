@@ -1,5 +1,6 @@
 #pragma once
-// The leader's metrics that have a series for each machine, user or quota. Their number is bounded.
+// The leader's metrics that have a series for each machine, user or quota. The number of series is
+// bounded.
 //
 // Thread: the loop's.
 

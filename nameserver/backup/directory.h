@@ -1,8 +1,8 @@
 #pragma once
-// The directory of this machine that the administrator has named for backups.
+// The directory on this machine that the administrator has named for backups.
 //
-// Thread: the loop's; it has one of its own for the disk, so that a slow one never holds up the log. Owner: main(); outlives the disks
-// that it has given.
+// Thread: the loop's. It has its own thread for disk I/O, so that a slow disk never holds up the
+// log. Owner: main(); it outlives the disks that it has returned.
 
 #include "common/host/real_env.h"
 
@@ -13,8 +13,8 @@ class BackupDirectory {
   explicit BackupDirectory(std::string path) : path_(kj::mv(path)), pool_(1, "dfs-backup") {}
 
   kj::Promise<kj::Own<Disk>> open();
-  // As the path leads now; its last part is made if need be. Throws with a sentence, also if it lies on DFS: the name server would wait
-  // for itself.
+  // Resolves the path anew, and creates its last component if necessary. Throws an error message on
+  // failure, and also if the directory lies on DFS, where the name server would wait for itself.
 
  private:
   const std::string path_;

@@ -1,7 +1,8 @@
 #pragma once
-// The bytes of a backup of the names (rpc-schema/dump.capnp): made of a store that serves, and read into an empty one.
+// Writes a metadata backup (rpc-schema/dump.capnp) from a metadata store that is in service, and
+// reads a backup into an empty one.
 //
-// Thread: the loop's. What each is given outlives it.
+// Thread: the loop's. The arguments outlive the writer or the task.
 
 #include "common/async/task.h"
 #include "common/base/env.h"
@@ -17,22 +18,24 @@ namespace dfs {
 
 struct DumpInfo {
   Uuid cluster;
-  int64_t timeSec = 0;  // it holds the names of this moment
+  int64_t timeSec = 0;  // The backup holds the metadata as of this time.
   uint64_t inodes = 0;
-  ChainEpochs epochs = {};  // as it began (H7); empty: unknown
-  std::vector<std::string> authorities =
-      {};  // certificates, newest first; empty: the cluster is open
+  ChainEpochs epochs = {};  // The epochs when the backup began (H7). Empty if they are unknown.
+  std::vector<std::string> authorities = {};
+  // Certificates, newest first. Empty if the cluster is open.
 };
 
 class DumpWriter {
  public:
   DumpWriter(ScannedKv& kv, Clock& clock, ChainEpochs epochs = {},
              std::function<LogPosition()> position = {});
-  // position: of the last applied entry, in a snapshot for a member of the group.
+  // In a snapshot for a member of the group, `position` returns that of the last applied entry.
 
   kj::Array<kj::byte> next();
-  // The work of a few milliseconds at most, less than kWriteBytesMax. Empty: that was all. Throws as KvScan::next().
-  bool behind() const { return scan_.behind(); }  // changes wait: the next piece should not
+  // Returns the next piece, which is smaller than kWriteBytesMax and takes a few milliseconds at
+  // most. An empty piece marks the end. Throws as KvScan::visit() does.
+  bool behind() const { return scan_.behind(); }
+  // Returns true if changes are queued, so that the next piece should not be delayed.
 
  private:
   template <typename Fill> void frame(kj::Vector<kj::byte>& out, Fill fill);
@@ -48,12 +51,15 @@ class DumpWriter {
 };
 
 Task<DumpInfo> readDump(kj::InputStream& in, Kv* into);
-// `into` is committed; null: the backup is only checked. Throws with a sentence if it is damaged, cut, too new, or no backup.
+// Reads the backup into `into` and commits it. If `into` is null, the backup is only checked.
+// Throws an error message if the input is damaged, truncated, too new, or not a backup.
 
 Task<LogPosition> readSnapshot(DiskFile& file, Kv* into);
-// The same for a backup with its position in the log.
+// Like readDump(), for a backup that has a log position. Returns that position.
 
 Task<DumpInfo> loadNames(Env& env, kj::InputStream& in);
-// Makes a name server's data of it. The log comes last: without it no name server starts there. REQUIRES: env.disk is empty.
+// Creates a name server's data from a backup. The log is created last, since no name server starts
+// without it.
+// REQUIRES: env.disk is empty.
 
 }  // namespace dfs

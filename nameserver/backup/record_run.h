@@ -19,7 +19,7 @@
 namespace dfs {
 
 using RecordSink = kj::FunctionParam<void(KvTable table, Bytes key, kj::Maybe<Bytes> value)>;
-// No value: the key is erased. The bytes last for the call.
+// A null value means that the key is erased. The bytes are valid only during the call.
 
 class RecordRunWriter {
  public:
@@ -29,9 +29,9 @@ class RecordRunWriter {
  private:
   std::vector<uint64_t> previous_, current_;
   std::vector<kj::byte> out_;
-  size_t size_ = 0;  // of out_ that is used
+  size_t size_ = 0;  // The used part of out_.
 };
 
-void readRecordRun(Bytes run, RecordSink take);  // throws with a sentence if it is malformed
+void readRecordRun(Bytes run, RecordSink take);  // Throws an error message if the run is malformed.
 
 }  // namespace dfs

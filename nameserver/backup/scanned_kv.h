@@ -1,8 +1,10 @@
 #pragma once
-// A consistent copy of a store that is being written to.
+// Makes a consistent copy of a key-value store that is being written to.
 //
-// No snapshot is held: LMDB would use none of its freed pages meanwhile. A scan walks all keys in order, and is also told of every change
-// behind it. What it has given, applied in order, is the store as of the moment at which the walk reached its end.
+// It holds no snapshot, since LMDB could reuse none of its freed pages meanwhile. Instead a scan
+// walks all keys in order, and is also told of every change to a key that it has passed. The
+// records that it yields, applied in order, give the store as of the moment at which the walk
+// reached its end.
 //
 // Thread: the loop's. Owner: Server; it outlives its scans.
 
@@ -20,7 +22,7 @@ namespace dfs {
 struct KvRecord {
   uint8_t table;
   std::string key;
-  std::optional<std::string> value;  // none: erased
+  std::optional<std::string> value;  // Unset if the key is erased.
 
   static KvRecord of(KvTable table, Bytes key, kj::Maybe<Bytes> value);
 };
@@ -35,7 +37,8 @@ class ScannedKv final : public ForwardingKv {
 
   using Observer = std::function<void(KvTable table, Bytes key, const kj::Maybe<Bytes>& next)>;
   kj::Own<void> observe(Observer observer);
-  // It is called before each write until the result is dropped, and may only read. One at a time.
+  // The observer is called before each write until the result is dropped, and may only read. There
+  // may be only one observer at a time.
 
  private:
   friend class KvScan;
@@ -52,8 +55,10 @@ class KvScan {
   KJ_DISALLOW_COPY(KvScan);
 
   void visit(size_t bytes, RecordSink take, kj::FunctionParam<bool()> isLate);
-  // The next records, until ended(): about so many bytes, or fewer once `isLate`, which is asked every few records. Throws if more than
-  // kChangeBytesMax of changes have waited for it. REQUIRES: the store is between two of its owner's steps.
+  // Passes the next records to `take`; call it until ended(). It passes about `bytes` bytes, or
+  // fewer once `isLate` returns true, which is checked every few records. Throws if more than
+  // kChangeBytesMax of changes have been queued.
+  // REQUIRES: the store's owner is not in the middle of a change.
   bool ended() const { return table_ == kKvTablesMax; }
   bool behind() const { return !changes_.empty(); }
 
@@ -63,7 +68,7 @@ class KvScan {
 
   ScannedKv& kv_;
   uint8_t table_ = 0;
-  std::string key_;  // the walk goes on here
+  std::string key_;  // The walk continues at this key.
   std::deque<KvRecord> changes_;
   size_t changeBytes_ = 0;
 };

@@ -1,12 +1,12 @@
 #pragma once
-// Establishes that no writer can reach a block, for a change that the name server makes to it.
+// Ensures that no writer can reach a block, before the name server changes that block.
 //
-// The guard reads the block's version at its head, and only then checks that nobody holds the lease
-// of the file that may write it. Whoever writes later changes the version, and the head refuses a
-// request that names an older one. So the result is safe however late it is used, and by a deposed
-// leader too (R7).
+// The guard reads the block's version at the chain's head, and only then checks that nobody holds
+// the lease of the file that may write the block. Any later write changes the version, and the head
+// refuses a request that names an older one. So the result is safe however late it is used, even by
+// a deposed leader (R7).
 //
-// Thread: the loop's. What it is given outlives it.
+// Thread: the loop's. The constructor's arguments outlive it.
 
 #include "nameserver/cluster/store_blocks.h"
 
@@ -14,8 +14,8 @@ namespace dfs {
 
 struct GuardedBlock {
   ChainReplica head;
-  StoredExtent stored;      // the version that a change must name
-  uint32_t referenced = 0;  // as BlockReferences::length; no power cut makes it longer
+  StoredExtent stored;      // Has the version that a change must name.
+  uint32_t referenced = 0;  // As BlockReferences::length. No power failure can make it longer.
 };
 
 class BlockGuard {
@@ -31,7 +31,9 @@ class BlockGuard {
   KJ_DISALLOW_COPY(BlockGuard);
 
   Task<Outcome<GuardedBlock>> guard(BlockId block);
-  // AGAIN: its file is leased, or as askExtents(). REQUIRES: the holders of leases are known (S5).
+  // Fails with AGAIN if the block's file is leased or its chain does not serve, and otherwise as
+  // askExtents() does.
+  // REQUIRES: the holders of leases are known (S5).
 
  private:
   Env& env_;

@@ -1,7 +1,7 @@
 #pragma once
 // The scanner and its visitors, put together.
 //
-// Thread: the loop's. Owner: Leader, for one term; what it is given outlives it.
+// Thread: the loop's. Owner: Leader, for one term; the constructor's arguments outlive it.
 
 #include "nameserver/blocks/block_scanner.h"
 #include "nameserver/blocks/damage_audit.h"

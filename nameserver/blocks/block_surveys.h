@@ -1,5 +1,5 @@
 #pragma once
-// What the leader finds out about blocks in the background, put together.
+// The leader's background surveys of blocks, put together.
 //
 // Thread: the loop's. Owner: Leader, for one term; it outlives the sessions and the scan.
 

@@ -1,5 +1,5 @@
 #pragma once
-// What the block scan tells those who take part in it, and what they may ask of it.
+// What the block scan tells its visitors, and what they may ask of it.
 //
 // Thread: the loop's. A visitor outlives its BlockScanner.
 
@@ -13,25 +13,26 @@ namespace dfs {
 struct ScannedBlock {
   // The metadata was read before the head was asked. Both may have changed since.
   struct Use : BlockUse {
-    bool hasHoles = false;  // in the row of the present file
+    bool hasHoles = false;  // The live file's block map entry has holes.
   };
   BlockId id;
-  std::vector<Use> uses = {};             // at least one; more may be on the neighbouring pages
-  StoredExtent head = {};                 // The chain's head has reported this.
+  std::vector<Use> uses = {};  // At least one. More may be on the neighbouring pages.
+  StoredExtent head = {};      // What the chain's head has reported.
 };
 
 struct ScanPage {
   // A range of one chain's block ids.
   ChainId chain;
-  std::vector<ScannedBlock> blocks = {};  // those that rows use, in order
+  std::vector<ScannedBlock> blocks = {};  // The blocks that block maps use, in order.
   std::optional<std::vector<BlockId>> unused = {};
-  // Those that only a serving member has, in order. Known in one pass of each round.
+  // The blocks that a serving member has but no block map uses, in order. Set only in one pass of
+  // each round.
 };
 
 struct ScanRequests {
-  std::set<ChainId> changed;  // are scanned first, and catchUp() waits for them
-  std::set<ChainId> watched;  // are scanned first, once a second if the budget allows
-  bool all = false;           // every chain, at most every 20 s; asking once is enough
+  std::set<ChainId> changed;  // These are scanned first, and catchUp() waits for them.
+  std::set<ChainId> watched;  // These are scanned first, once a second if the budget allows.
+  bool all = false;           // Scans every chain, at most every 20 s. Asking once is enough.
 };
 
 inline bool mayHaveOtherMembers(const ChainInfo& chain, uint64_t thanInEpoch) {
@@ -41,13 +42,15 @@ inline bool mayHaveOtherMembers(const ChainInfo& chain, uint64_t thanInEpoch) {
 
 class BlockVisitor {
  public:
-  virtual bool visitsInGracePeriod() const { return false; }  // S5
-  virtual void request(ScanRequests& requests) {}             // is called twice a second
-  virtual void begin(ChainId chain) {}                        // before a pass reads anything
+  virtual bool visitsInGracePeriod() const { return false; }
+  // Returns whether to visit while a new leader waits for sessions to reclaim (S5).
+  virtual void request(ScanRequests& requests) {}  // Called twice a second.
+  virtual void begin(ChainId chain) {}             // Called before a pass reads anything.
   virtual kj::Promise<void> visit(const ScanPage& page) = 0;
-  // A pass has at least one page, and shows its pages in order; those of other chains may come
-  // between. The page outlives the promise. If any visitor throws, all see that range again.
-  virtual void finish(ChainId chain) {}  // after the last page of a pass
+  // A pass has at least one page, and shows its pages in order; pages of other chains may come in
+  // between. The page outlives the promise. If any visitor throws, all visitors see that range
+  // again.
+  virtual void finish(ChainId chain) {}  // Called after the last page of a pass.
 
  protected:
   ~BlockVisitor() noexcept(false) {}

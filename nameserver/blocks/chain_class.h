@@ -1,5 +1,5 @@
 #pragma once
-// On which class of stores a chain's blocks take space (J8).
+// Tells on which class of stores a chain's blocks take space (J8).
 //
 // Thread: any; pure.
 
@@ -17,8 +17,9 @@ bool hasMemberOn(const View& view, const auto& members, StorageClass storageClas
 }
 
 inline bool takesSpaceOn(const View& view, ChainId id, StorageClass storageClass) {
-  // By its members, not its pool: a mixed chain is on both. Every chain is on ANY.
-  // The metadata does not say which blocks are cold, so any of them may lie on the chain's stripes.
+  // Judges by the chain's members, not by its pool, so a mixed chain is on both classes. Every
+  // chain is on ANY. The metadata does not say which blocks are cold, so any of them may lie on the
+  // chain's stripes.
   if (storageClass == StorageClass::ANY) return true;
   auto* chain = view.chain(id);
   auto isOn = [&](auto& group) { return hasMemberOn(view, group.members, storageClass); };

@@ -1,11 +1,13 @@
 #pragma once
-// Counts the files that have lost bytes (B5). Where the scan finds a block shorter at the head than
-// its row, or a store reports it lost, the audit asks what each serving member can read of it.
+// Counts the files that have lost bytes (B5). If the scan finds a block shorter at the head than
+// its block map entry, or a store reports the block lost, the audit asks how much of it each
+// serving member can read.
 //
-// Its results are in memory. It has a chain scanned when its lost blocks change, and repeatedly while it has
-// damage. A chain that cannot be scanned keeps its last result.
+// The results are in memory. The audit requests a scan of a chain when the chain's lost blocks
+// change, and repeatedly while the chain has damage. A chain that cannot be scanned keeps its last
+// result.
 //
-// Thread: the loop's. Owner: BlockSurveys; what it is given outlives it.
+// Thread: the loop's. Owner: BlockSurveys; the constructor's arguments outlive it.
 
 #include "nameserver/blocks/block_visitor.h"
 
@@ -24,10 +26,11 @@ class DamageAudit final : public BlockVisitor {
 
   size_t damagedFiles() const { return count(&Result::files); }
   bool hasDamagedFiles() const;
-  bool hasSeenAllChains() const;  // each has had a whole pass in this term
+  bool hasSeenAllChains() const;  // Returns true if each chain has had a whole pass in this term.
   bool hasFindings() const { return !results_.empty(); }
   bool suspects(const ChainInfo& chain) const;
-  // False: a pass with its present members has found nothing lost, and no store reports a loss.
+  // Returns false only if a pass with the chain's present members has found nothing lost, and no
+  // store reports a loss.
   void amendHealth(std::vector<HealthSentence>& all, bool hasMirrors = false);
   // Adds FILES_DAMAGED and the notices HISTORY_DAMAGED and FILES_UNCHECKED. Removes BLOCKS_LOST if
   // no file needs the lost bytes.
@@ -36,34 +39,36 @@ class DamageAudit final : public BlockVisitor {
   using Blocks = std::set<BlockId>;
   struct Losses {
     Blocks blocks;
-    uint64_t unlistedBlocks = 0;  // any block of the chain may be one of them
-    uint64_t coldBlocks = 0;      // the scan tells which
+    uint64_t unlistedBlocks = 0;  // Any block of the chain may be one of these.
+    uint64_t coldBlocks = 0;      // The scan tells which blocks these are.
     bool operator==(const Losses&) const = default;
   };
   struct Result {
-    Losses reported;                   // by the stores, when the pass began
-    std::set<InodeId> files, history;  // at most kDamagedPerChainMax each
+    Losses reported;                   // What the stores reported when the pass began.
+    std::set<InodeId> files, history;  // At most kDamagedPerChainMax each.
   };
   struct Suspect {
     BlockUse use;
-    uint32_t intact = 0;  // bytes, in the best replica so far
+    uint32_t intact = 0;  // In bytes, in the best replica so far.
   };
 
-  std::set<ChainId> readReports();  // returns the chains whose results they outdate
+  std::set<ChainId> readReports();
+  // Returns the chains whose results are outdated by the stores' reports.
   void readStripeReports();
   Task<void> check(const ScanPage& page);
   Task<void> ask(NodeId node, std::vector<Suspect>& suspects);
-  // Removes those that are intact there; throws without an answer. check() owns the references.
+  // Removes the suspects that are intact on that store, and throws if the store does not answer.
+  // check() owns `suspects`.
   size_t count(std::set<InodeId> Result::*which) const;
 
   Env& env_;
   Kv& kv_;
   StripeControl& cluster_;
-  std::map<ChainId, Losses> reported_;  // at the last readReports()
-  std::map<ChainId, Result> partial_;   // of passes that are under way
-  std::map<ChainId, Result> results_;   // only those that are not empty
-  std::map<ChainId, uint64_t> began_,
-      checked_;  // the epoch at the start of the current and last pass
+  std::map<ChainId, Losses> reported_;  // As of the last readReports().
+  std::map<ChainId, Result> partial_;   // The results of passes in progress.
+  std::map<ChainId, Result> results_;   // Only the results that are not empty.
+  std::map<ChainId, uint64_t> began_, checked_;
+  // Each chain's epoch at the start of its current pass, and of its last finished pass.
 };
 
 }  // namespace dfs

@@ -1,8 +1,8 @@
 #pragma once
-// Keeps in the log whether the block scan has found damaged or under-replicated files (R10). A new
-// leader goes on warning of them until its own scan has seen every chain.
+// Records in the Raft log whether the block scan has found damaged or under-replicated files (R10).
+// A new leader goes on warning of them until its own scan has seen every chain.
 //
-// Thread: the loop's. Owner: Leader, for one term; what it is given outlives it.
+// Thread: the loop's. Owner: Leader, for one term; the constructor's arguments outlive it.
 
 #include "common/async/background_tasks.h"
 #include "nameserver/blocks/damage_audit.h"

@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: BlockSurveys, for one term; it outlives its promise.
 // Each figure is the caller's upper bound from the metadata, corrected by the last complete scan.
-// What was added since that scan counts in full. All are bytes of one replica.
+// Data that was added since that scan counts in full. All figures are bytes of one replica.
 
 #include "common/cluster/view.h"
 #include "nameserver/blocks/unit_sharing.h"
@@ -18,20 +18,20 @@ class OldDataMeter {
       : clock_(clock), queries_(queries), ask_(kj::mv(ask)) {}
   KJ_DISALLOW_COPY(OldDataMeter);
 
-  Task<bool> scanSome();  // one call at a time; true: there is more to do
+  Task<bool> scanSome();  // Returns true if there is more to do. Only one call may run at a time.
 
-  // The bound counts each block once, for the newest snapshot.
+  // For these two, `bound` counts each block once, for the newest snapshot.
   uint64_t ofSnapshot(uint64_t id, uint64_t bound) const;
   uint64_t ofSnapshots(uint64_t bound) const { return finished_.snapshots.correct(bound); }
 
-  // The bound is the sum of the sizes of history's files.
+  // For these, `bound` is the sum of the sizes of the files in history.
   uint64_t ofHistory(uint64_t bound) const { return finished_.history.correct(bound); }
   uint64_t reclaimable(uint64_t bound) const { return finished_.reclaimable.correct(bound); }
-  // Of that, what is in no snapshot.
+  // Returns the part of history that is in no snapshot.
   uint64_t reclaimable(uint64_t bound, const View& view, StorageClass storageClass) const;
-  // Of that, what takes space on the class (J8).
+  // Returns the part of the reclaimable bytes that takes space on that class (J8).
   const std::map<InodeId, uint64_t>& sharedBytesInHistory() const { return finished_.sharedBytes; }
-  // By file: what counts for another one.
+  // Returns, for each file in history, its bytes that count for another file.
 
  private:
   struct Figure {
@@ -47,17 +47,17 @@ class OldDataMeter {
     std::map<InodeId, uint64_t> sharedBytes;
   };
   struct Scan {
-    uint64_t appliedIndex = 0;  // at its start
+    uint64_t appliedIndex = 0;  // At the scan's start.
     uint64_t steps = 0;
     bool complete = true;
-    std::string nextPreimage;           // key; empty: none is left
-    uint64_t nextIno = 0, nextRow = 0;  // in history
-    std::set<BlockId> counted;          // only blocks with several users
+    std::string nextPreimage;           // The next key to read. Empty if none is left.
+    uint64_t nextIno = 0, nextRow = 0;  // The position in history.
+    std::set<BlockId> counted;          // Has only blocks with several users.
     Totals totals;
   };
   struct Page;
 
-  // True: they have reached the end.
+  // Both return true when they have reached the end.
   bool readPreimages(meta::Store& store, Page& page);
   bool readHistory(meta::Store& store, Page& page);
   void addBlock(meta::Store& store, const meta::RowRecord& row, Page& page);

@@ -1,8 +1,8 @@
 #pragma once
-// Has the blocks deleted that a store holds and nobody names (R3), once two rounds of the scan in a
-// row have seen them. The command that deletes them checks each again.
+// Requests the deletion of blocks that a store holds but that no metadata references (R3), once two
+// rounds of the scan in a row have seen them. The command that deletes them checks each again.
 //
-// Thread: the loop's. Owner: BlockScan; what it is given outlives it.
+// Thread: the loop's. Owner: BlockScan; the constructor's arguments outlive it.
 
 #include "nameserver/blocks/block_visitor.h"
 
@@ -17,14 +17,14 @@ class OrphanFinder final : public BlockVisitor {
   void finish(ChainId chain) override;
 
  private:
-  using Suspects = std::map<ChainId, std::vector<BlockId>>;  // each in order
+  using Suspects = std::map<ChainId, std::vector<BlockId>>;  // Each list is sorted.
 
   Task<void> examine(const ScanPage& page);
 
   Clock& clock_;
   BlockDeletion& cluster_;
-  Suspects previous_, current_;  // bounded; a later round finds what does not fit
-  size_t count_ = 0;             // in both
+  Suspects previous_, current_;  // Their size is bounded. A later round finds what does not fit.
+  size_t count_ = 0;             // The number of blocks in both.
 };
 
 }  // namespace dfs

@@ -1,10 +1,11 @@
 #pragma once
-// Reads one page of the block scan: joins the rows that use a range of a chain's blocks with what
-// the chain's members report of that range.
+// Reads one page of the block scan: joins the block map entries that use a range of a chain's
+// blocks with what the chain's members report of that range.
 //
 // A store lists its blocks across chains, so the rest of its answer serves the following pages.
 //
-// Thread: the loop's. Owner: BlockScanner; what it is given outlives it. One read at a time.
+// Thread: the loop's. Owner: BlockScanner; the constructor's arguments outlive it. Only one read
+// may run at a time.
 
 #include "nameserver/blocks/block_visitor.h"
 
@@ -16,25 +17,30 @@ class PageReader {
   KJ_DISALLOW_COPY(PageReader);
 
   struct Request {
-    BlockUse after;                      // its block names the chain
-    std::vector<ChainReplica> replicas;  // the head first; not empty
-    uint32_t usesMax = 0;  // there are fewer if reading the metadata takes more than a few ms
+    BlockUse after;  // The page begins after this use, whose block id gives the chain.
+    std::vector<ChainReplica> replicas;  // Not empty, with the head first.
+    uint32_t usesMax = 0;
+    // The page has fewer uses if reading the metadata takes more than a few ms.
+
     bool findsUnused = false;
   };
   struct Result {
     ScanPage page;
-    std::optional<BlockUse> next = {};  // `after` of the next page; none: the chain has ended
+
+    std::optional<BlockUse> next = {};
+    // The `after` of the next page. Unset at the end of the chain.
   };
-  Task<Result> read(Request request);  // throws if a store does not answer
+  Task<Result> read(Request request);  // Throws if a store does not answer.
   void forgetInventories() { inventories_.clear(); }
 
  private:
   struct Listed {
-    BlockId above, upTo;  // the store had no other blocks in this range
+    BlockId above, upTo;  // The store had no other blocks in this range.
     std::vector<BlockId> blocks;
   };
 
-  Task<BlockId> listAbove(NodeId node, BlockId above, uint32_t blocksMax);  // how far that reaches
+  Task<BlockId> listAbove(NodeId node, BlockId above, uint32_t blocksMax);
+  // Lists the store's blocks, and returns the id up to which the list is complete.
   Result readUses(const Request& request, BlockId upTo);
   std::vector<BlockId> findUnused(const Request& request, const Result& result);
 

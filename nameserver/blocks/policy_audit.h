@@ -1,11 +1,15 @@
 #pragma once
-// Counts, for each directory with a storage policy, the bytes of its files that lie in other pools (J6).
+// Counts, for each directory with a storage policy, the bytes of its files that lie in other pools
+// (J6).
 //
 // A block counts once for each policy directory in which its file has a name, unless that policy or
-// the file's strongest accepts it. Directory 0 stands for the default. Files under /.dfs do not count.
-// It sees each write to the metadata, and has those chains scanned in which a count may have risen.
-// Chains with misplaced blocks are scanned again after any change. One that cannot be scanned keeps
-// its last result. Nothing is stored, and nothing is read until the cluster has had a policy.
+// the file's strongest policy accepts it. Directory 0 stands for the default policy. Files under
+// /.dfs do not count.
+//
+// The audit sees each write to the metadata, and requests a scan of the chains in which a count may
+// have risen. Chains with misplaced blocks are scanned again after any change. A chain that cannot
+// be scanned keeps its last result. Nothing is persisted, and nothing is read until the cluster has
+// had a policy.
 //
 // Thread: the loop's. Owner: BlockSurveys, for one term; it outlives the BlockScanner.
 // Invariant: while isScanned() is true for a directory, its counts are not too low, except for
@@ -21,7 +25,10 @@ namespace dfs {
 
 struct Misplaced {
   uint64_t bytes = 0;
-  uint64_t underReplicatedBytes = 0;  // of these, in chains with fewer replicas than are asked for
+
+  uint64_t underReplicatedBytes = 0;
+  // The part in chains with fewer replicas than the policy asks for.
+
   bool operator==(const Misplaced&) const = default;
 };
 
@@ -38,31 +45,38 @@ class PolicyAudit final : public BlockVisitor {
   kj::Promise<void> visit(const ScanPage& page) override;
   void finish(ChainId chain) override;
 
-  using Counts = std::map<InodeId, Misplaced>;  // by directory; only those that have any
+  using Counts = std::map<InodeId, Misplaced>;
+  // By directory. It has only directories with misplaced bytes.
+
   const Counts& counts() const { return totals_; }
   Misplaced countOf(InodeId directory) const;
 
-  using Tick = uint64_t;  // orders the changes and the passes
-  Tick scannedUpTo();     // walks the view, so one result serves many directories
+  using Tick = uint64_t;  // A logical clock that orders the changes and the passes.
+  Tick scannedUpTo();
+  // Returns the tick up to which all changes have been scanned. It walks the view, so use one
+  // result for many directories.
   bool isScanned(InodeId directory, Tick upTo) const;
-  bool isScanned(Tick upTo) const { return upTo >= now_; }  // for all of them
-  bool hasSeenAllChains() { return !isActive_ || scannedUpTo() != 0; }  // once in this term
+  bool isScanned(Tick upTo) const { return upTo >= now_; }  // Answers for all directories.
+  bool hasSeenAllChains() { return !isActive_ || scannedUpTo() != 0; }
+  // Returns true if each chain has been scanned at least once in this term.
 
  private:
   struct Tally {
     Tick began = 0;
-    uint64_t writes = 0;  // as writes_ at that time
+    uint64_t writes = 0;  // The value of writes_ when the pass began.
     Counts counts = {};
-    bool hasUncounted = false;  // misplaced blocks that a link or a rename could bring into a count
+
+    bool hasUncounted = false;
+    // There are misplaced blocks that a link or a rename could bring into a count.
 
     bool isEmpty() const { return counts.empty() && !hasUncounted; }
   };
   struct Pass {
     Tally tally;
-    BlockUse last = {};  // a range may be shown again
+    BlockUse last = {};  // The last use seen, since a range may be shown again.
   };
   struct Chain {
-    Tick changed = 0;  // when a count may last have risen
+    Tick changed = 0;  // When a count may last have risen.
     Tally finished;
   };
   struct Owners;
@@ -75,28 +89,37 @@ class PolicyAudit final : public BlockVisitor {
   void chainChanges(meta::Store& store, ChainId id, Bytes next);
   void followReplicaCount();
   void doubtEverything() { allChainsChanged_ = allDirectoriesChanged_ = ++now_; }
-  std::optional<Tick> outdatedPass(ChainId id);  // when it began; none: the chain is current
+  std::optional<Tick> outdatedPass(ChainId id);
+  // Returns when the chain's last pass began if that pass is outdated, or nullopt if it is current.
 
   Task<void> count(const ScanPage& page, PoolId pool, uint8_t replicas);
-  Task<Owners> ownersOf(InodeId file, Walks& walks);  // count() owns `walks`
+  Task<Owners> ownersOf(InodeId file, Walks& walks);  // count() owns `walks`.
   void forget(InodeId directory);
 
   Clock& clock_;
   Queries& queries_;
   ViewSource& cluster_;
   WorkBudget slices_;
-  bool isActive_ = false;  // the cluster has had a policy
+  bool isActive_ = false;  // The cluster has had a policy.
   uint8_t usualReplicas_ = 0;
-  uint64_t writes_ = 0;  // of rows, names and policies
+  uint64_t writes_ = 0;  // Counts the writes of block map entries, names and policies.
   Tick now_ = 0, allChainsChanged_ = 0, allDirectoriesChanged_ = 0;
-  Tick misplacedMoved_ = 0;                   // concerns the chains that have any
-  std::map<InodeId, Tick> directoryChanged_;  // until all chains are current
+
+  Tick misplacedMoved_ = 0;
+  // When misplaced blocks may last have moved to another directory. It outdates only the chains
+  // that have such blocks.
+
+  std::map<InodeId, Tick> directoryChanged_;  // Kept until all chains are current.
   std::map<ChainId, Chain> chains_;
   std::map<ChainId, Pass> passes_;
-  std::set<ChainId> withMisplaced_;  // by their finished pass
+  std::set<ChainId> withMisplaced_;  // According to their last finished pass.
   Counts totals_;
-  std::array<std::pair<InodeId, InodeId>, 2> erasedNames_;  // the last two: inode and directory
-  std::pair<InodeId, StoragePolicy> lastWritten_;           // valid until a name or policy changes
+
+  std::array<std::pair<InodeId, InodeId>, 2> erasedNames_;
+  // The last two erased names, each as inode and directory.
+
+  std::pair<InodeId, StoragePolicy> lastWritten_;
+  // Caches the policy of the file written last. Valid until a name or a policy changes.
 };
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// Which chains can be scanned at this instant. Each store is looked up once, however many chains it has.
+// Tells which chains can be scanned at this instant. Each store is looked up once, however many
+// chains it has.
 //
 // Thread: the loop's. Owner: a function, which does not keep it across a wait.
 
@@ -15,7 +16,7 @@ class ScannableChains {
   explicit ScannableChains(StoreAccess& cluster) : cluster_(cluster) {}
 
   bool contains(const ChainInfo& chain) {
-    // It has serving members, and all of them are reachable.
+    // Returns true if the chain has serving members, and all of them are reachable.
     return chain.servingCount() != 0 && std::ranges::all_of(chain.members, [this](auto& member) {
              return member.state != MemberState::SERVING || isReachable(member.node);
            });

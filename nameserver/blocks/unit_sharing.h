@@ -15,12 +15,12 @@
 namespace dfs {
 
 struct Sharers {
-  std::map<BlockId, std::map<BlockId, UnitSet>> of;  // as NodeControl.sharers
-  bool complete = true;                              // false: asking again may tell more
+  std::map<BlockId, std::map<BlockId, UnitSet>> of;  // As NodeControl.sharers reports them.
+  bool complete = true;                              // If false, asking again may tell more.
 };
 using AskSharers = std::function<kj::Promise<Sharers>(std::vector<BlockId>)>;
-Task<Sharers> askSharers(Env& env, StoreAccess& cluster,
-                         std::vector<BlockId> blocks);  // at the heads
+Task<Sharers> askSharers(Env& env, StoreAccess& cluster, std::vector<BlockId> blocks);
+// Asks the heads of the blocks' chains.
 
 struct SharedBlock {
   struct Use {
@@ -31,7 +31,7 @@ struct SharedBlock {
 
   BlockId id;
   HoleMap holes;
-  std::vector<meta::BlockClaim> claims;  // not empty
+  std::vector<meta::BlockClaim> claims;  // Not empty.
   UnitSet inSnapshots;
   std::vector<Use> others = {};
 
@@ -40,6 +40,7 @@ struct SharedBlock {
 
 Task<bool> findOtherUses(Clock& clock, Queries& queries, const AskSharers& ask,
                          std::vector<SharedBlock>& blocks);
-// Fills `others`, and adds to `inSnapshots`, in short steps. Returns whether all answers were complete.
+// Fills `others`, and adds to `inSnapshots`, in short steps. Returns whether all answers were
+// complete.
 
 }  // namespace dfs

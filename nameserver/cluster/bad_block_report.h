@@ -18,12 +18,14 @@ struct BadBlockReport {
     uint64_t repairable = 0, lost = 0;
   };
 
-  std::map<BlockId, bool> listed = {};      // true: no other replica is good
-  std::map<ChainId, Counts> unlisted = {};  // those that did not fit into the heartbeat
-  bool isUnverified = false;                // it may have more, in any chain
+  std::map<BlockId, bool> listed = {};  // The value is true if no other replica is good.
+  std::map<ChainId, Counts> unlisted = {};
+  // Counts the blocks that did not fit into the heartbeat.
+
+  bool isUnverified = false;  // The store may have more bad blocks, in any chain.
 
   uint64_t count() const;
-  std::set<ChainId> chainsToRepair() const;  // without those that have only lost blocks
+  std::set<ChainId> chainsToRepair() const;  // Leaves out the chains whose bad blocks are all lost.
   bool hasLost() const;
 };
 
@@ -31,6 +33,7 @@ BadBlockReport readBadBlocks(capnp::List<schema::Registration::BadBlock>::Reader
                              schema::Damage::Reader damage);
 
 BadBlockReport::Counts countBadBlocks(const std::vector<const BadBlockReport*>& reports);
-// A block counts once, however many stores report it. A lower bound if several stores have unlisted blocks of one chain.
+// A block counts once, however many stores report it. The result is a lower bound if several stores
+// have unlisted blocks of one chain.
 
 }  // namespace dfs

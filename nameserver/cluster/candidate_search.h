@@ -1,8 +1,10 @@
 #pragma once
-// Finds the store that suits a replica or a fragment best. Chains and stripes differ only in how they judge a store.
+// Finds the store that suits a replica or a fragment best. Chains and stripes differ only in how
+// they judge a store.
 //
 // Thread: the loop's. Owner: one plan. A Store has `id` and `zone`.
-// Invariant: in a large cluster a search visits only some of the stores, and others in the next round.
+// Invariant: in a large cluster a search visits only some of the stores, and the next round visits
+// others.
 
 #include "nameserver/cluster/balance.h"
 #include "nameserver/cluster/healing.h"
@@ -18,15 +20,18 @@ template <typename Store> class CandidateSearch {
   using Stores = std::vector<Store*>;
   struct Choice {
     const Store* store = nullptr;
-    Obstacle why =
-        Obstacle::NONE;  // without a store: of the one that came closest, if any was ranked
+
+    Obstacle why = Obstacle::NONE;
+    // If there is no store, the obstacle of the one that came closest, provided that any was
+    // ranked.
   };
 
   explicit CandidateSearch(size_t round) : window_(round) {}
 
   template <typename Rank, typename Check>
   Choice best(const Stores& among, Rank rankOf, Check check) {
-    // rankOf(store): lower is better; none: it is out of the question. check(store): its obstacle.
+    // rankOf(store) returns a rank, where lower is better, or nullopt to exclude the store.
+    // check(store) returns the store's obstacle.
     Choice choice;
     decltype(rankOf(*among[0])) least;
     work_ += among.size() / 2;
@@ -44,7 +49,8 @@ template <typename Store> class CandidateSearch {
 
   template <typename Rank, typename Check, typename IsGood>
   Choice search(const Stores& all, Stores favourites, Rank rankOf, Check check, IsGood isGood) {
-    // Among the favourites and a sample first, and among all unless that yields a good one.
+    // Searches the favourites and a sample first, and then all stores unless that has found a good
+    // one. Only kFullSearchesMax searches go on to all stores.
     if (all.size() > kWindowStores) {
       Stores some;
       window_ += 1;
@@ -60,7 +66,8 @@ template <typename Store> class CandidateSearch {
   }
 
   template <typename Order> Stores takers(Stores among, Order orderOf) {
-    // Those that moves without need are offered to: the first in that order, and as many from other zones.
+    // Returns the stores to which optional moves are offered: the first kTakersMax in that order,
+    // and up to as many again from other zones.
     work_ += among.size();
     std::erase_if(among, [](auto* store) { return !store->takes(); });
     std::ranges::stable_sort(among, {}, orderOf);
@@ -73,7 +80,8 @@ template <typename Store> class CandidateSearch {
     return chosen;
   }
 
-  size_t takeWork() { return std::exchange(work_, 0); }  // stores visited since the last call
+  size_t takeWork() { return std::exchange(work_, 0); }
+  // Returns the number of stores visited since the last call.
 
  private:
   size_t window_, fullSearches_ = 0, work_ = 0;

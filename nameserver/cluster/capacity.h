@@ -1,8 +1,9 @@
 #pragma once
 // How much user data fits into a pool: what `df` and the status report.
 //
-// Every replica of a block needs a store of its own, and a host and a zone of its own as far as the chains keep them apart. Space that
-// finds no partner for the other replicas does not count: disks of 1, 1 and 5 TB hold 2 TB with two replicas.
+// Every replica of a block needs a store of its own, and a host and a zone of its own as far as the
+// chains keep them apart. Space that finds no partner for the other replicas does not count: disks
+// of 1, 1 and 5 TB hold 2 TB with two replicas.
 //
 // Thread: the loop's; pure.
 
@@ -13,15 +14,19 @@ namespace dfs {
 
 Space usableSpace(const View& view, const Pool& pool, const std::map<NodeId, StoreSpace>& stores,
                   size_t replicas);
-// Of those of these stores that have the pool's class. Stores on one disk share it equally.
+// Counts only those of `stores` that have the pool's class. Stores on one disk share it equally.
 
-// These two count the stores that are in a chain and have reported. An unreachable one counts until it is replaced.
+// These two count the stores that are in a chain and have reported. An unreachable store counts
+// until it is replaced.
 Space policySpace(const View& view, const StoreRegistry& registry, const Pools& pools,
                   StoragePolicy policy);
-// Of its pools together. Pools on the same stores each count all of their free space.
+// Returns the sum over the policy's pools. Pools on the same stores each count all of these stores'
+// free space.
 Space classSpace(const View& view, const StoreRegistry& registry, const Pools& pools,
-                 StorageClass storageClass);  // at the cluster's replica count
+                 StorageClass storageClass);
+// Assumes the cluster's replica count.
 
-std::vector<StorageClass> separateClasses(const View& view);  // as in Cluster
+std::vector<StorageClass> separateClasses(const View& view);
+// Implements Placement::separateClasses().
 
 }  // namespace dfs

@@ -16,11 +16,11 @@ struct ClassAssignment {
 
 ClassAssignment assignClasses(const View& view, const std::map<ChainId, ChainInfo>& chains,
                               const StoreSummaries& stores, const Pools& pools);
-// To those chains that await one; of the view only the stores are used. A chain whose members have
-// the same class gets that. A mixed one gets the class with more room, or if it is empty, the one
-// whose stores are in fewer chains.
+// Assigns a class to the chains that await one. Only the stores of `view` are used. A chain whose
+// members all have the same class gets that class. A mixed chain gets the class with more room or,
+// if the chain is empty, the class whose stores are in fewer chains.
 
-using StoreSet = std::unordered_set<uint64_t>;  // quicker to ask for each chain than the view
+using StoreSet = std::unordered_set<uint64_t>;  // Faster than the view for a lookup per chain.
 StoreSet storesOfClass(const View& view, StorageClass storageClass);
 size_t membersOutside(const ChainInfo& chain, const StoreSet& stores);
 
