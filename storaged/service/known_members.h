@@ -1,6 +1,7 @@
 #pragma once
-// The file `nameservers`: the members of the group as this store has heard of them last, so that it can start while those that it is
-// configured with are down. One address a line. A torn one only costs dials in vain.
+// The file `nameservers`: the addresses of the name servers that this store last heard of, one per
+// line. With them the store can start while the name servers in its configuration are down. A torn
+// file only causes failed connection attempts.
 //
 // Thread: the loop's. The Env outlives the call.
 
@@ -12,8 +13,10 @@
 
 namespace dfs {
 
-Task<std::vector<std::string>> readKnownMembers(Env* env);  // none if there is no such file
-Task<void> writeKnownMembers(Env* env,
-                             std::vector<std::string> addresses);  // as far as the disk allows
+Task<std::vector<std::string>> readKnownMembers(Env* env);
+// Returns an empty list if the file is missing or unreadable.
+
+Task<void> writeKnownMembers(Env* env, std::vector<std::string> addresses);
+// Logs a warning if the file cannot be written.
 
 }  // namespace dfs

@@ -1,7 +1,8 @@
 #pragma once
-// The file `moment`: the last moment of the cluster's history that this store was told (N6). 64 bytes, little-endian: magic "DFSMOMNT",
-// leap, term, name, index, checksum, activeMs, checksum. Zeros fill the rest of a page.
-// Written in place: a crash leaves the old one, the new one, or none.
+// The file `moment`: the last log position that the name server has sent to this store (N6). It has
+// 64 bytes, little-endian: magic "DFSMOMNT", leap, term, name, index, checksum, activeMs, checksum.
+// Zeros fill the rest of a page.
+// The file is written in place, so a crash leaves the old position, the new one, or none.
 //
 // Thread: the loop's. The Env outlives the call.
 
@@ -12,8 +13,8 @@
 namespace dfs {
 
 Task<Moment> readMoment(Env* env);
-// That of nobody if there is none, or a torn one.
+// Returns an empty Moment if the file is missing, unreadable or torn.
 Task<Errno> writeMoment(Env* env, Moment moment);
-// Durable when it resolves with OK.
+// The position is durable when the task resolves with OK.
 
 }  // namespace dfs

@@ -1,6 +1,7 @@
 #pragma once
-// StorageDaemon for a restricted machine: a call reaches BlockAccess only with the leader's consent
-// (A15). A read that is denied looks like one of an absent block.
+// The StorageDaemon interface for a restricted machine. A call is passed on to BlockAccess only if
+// the leader permits the session's access to its blocks (A15). A denied read fails with NO_BLOCK,
+// as if the block did not exist.
 //
 // Thread: the loop's. Owner: its connection.
 
@@ -16,7 +17,7 @@ class RestrictedAccess final : public schema::StorageDaemon::Server {
         machine_(machine),
         inner_(parts, kj::addRef(*calls)),
         calls_(kj::mv(calls)) {}
-  // `rights` outlives Calls, as the parts do.
+  // `rights` and `parts` must outlive `calls`.
 
   kj::Promise<void> read(ReadContext context) override;
   kj::Promise<void> write(WriteContext context) override;

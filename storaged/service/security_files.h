@@ -1,7 +1,9 @@
 #pragma once
-// What a store knows of a secure cluster, on its disk, so that neither restored metadata nor a lost key can undo it (A12).
+// Keeps on a store's disk whether the cluster is secure and which machines are revoked, so that
+// neither a metadata restore nor a lost key can undo these facts (A12).
 //
-// Thread: the loop's. Owner: StorageServer. One call at a time. Does nothing if the network has no Trust.
+// Thread: the loop's. Owner: StorageServer, which makes one call at a time. If the network has no
+// Trust, load() does nothing and isBehind() is false.
 
 #include "common/async/task.h"
 #include "common/base/env.h"
@@ -15,10 +17,11 @@ class SecurityFiles {
  public:
   explicit SecurityFiles(Env& env) : env_(env) {}
 
-  Task<void> load();  // into Trust, before the store listens
+  Task<void> load();  // Reads the files into Trust. Call it before the store listens.
   bool isBehind() const;
   Task<void> save();
-  // What Trust has learned since. A failure is logged, and left to the next call.
+  // Writes what Trust has learned since the last load() or save(). A failure is logged, and the
+  // next call tries again.
 
  private:
   Task<Errno> write(const char* name, uint64_t offset, std::string bytes);

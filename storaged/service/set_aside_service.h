@@ -1,7 +1,9 @@
 #pragma once
-// The versions that this store has set aside (C17) or rolled back (B14), as tools and the name server see them.
+// Reports, reads and drops, for tools and the name server, the block versions that this store has
+// set aside after an outage (C17) or rolled back at a start (B14).
 //
-// Thread: the loop's. Owner: Server; it outlives Calls. The messages outlive the calls.
+// Thread: the loop's. Owner: StorageServer; the service outlives Calls. The RPC messages must
+// outlive the calls that take them.
 
 #include "storaged/cold/cold_data.h"
 #include "storaged/replica/late_comparison.h"
@@ -23,14 +25,15 @@ class SetAsideService {
 
   void report(schema::Registration::Report::Builder b);
 
-  // As in schema::StoreAdmin.
+  // These implement setAside, readSetAside and dropSetAside of schema::StoreAdmin.
   void list(Admin::SetAsideParams::Reader params, Admin::SetAsideResults::Builder results);
   Task<Errno> read(Admin::ReadSetAsideParams::Reader params,
                    Admin::ReadSetAsideResults::Builder results);
   Task<Errno> drop(capnp::List<schema::SetAsideVersion>::Reader versions);
 
  private:
-  std::set<SetAsideKey> rolledBack();  // of the chains that it serves; others are resynced
+  std::set<SetAsideKey> rolledBack();
+  // Covers only the chains that this store serves, because the others are resynced.
 
   ViewKeeper& keeper_;
   BlockStore& store_;

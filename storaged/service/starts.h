@@ -1,8 +1,13 @@
 #pragma once
-// The starts of a store as its disk remembers them: the file `incarnation`, kSawMax + 4 numbers of 64 bits, written at once and within
-// one sector, and zeros up to a page. The incarnation of the last start, twice; the same once more if that start ended cleanly, else 0;
-// the `saw` of the next start, filled with zeros; a checksum. A file whose checksum is wrong is an older daemon's, which knows the first two
-// alone: they are taken for a registered one. `incarnation.copy` is written after it, and counts if it is damaged.
+// The record of a store's starts, in the file `incarnation`. It consists of kSawMax + 4 numbers of
+// 64 bits, which are written at once and within one sector, and of zeros up to a page:
+//   - the incarnation of the last start, twice;
+//   - that incarnation once more if the store then stopped cleanly, or else 0;
+//   - StoreStart::saw for the next start, padded with zeros;
+//   - a checksum.
+// A file with a wrong checksum is taken to come from an older daemon, which writes only the first
+// two numbers. That incarnation then counts as registered. `incarnation.copy` is written second,
+// and is used if `incarnation` is damaged.
 //
 // Thread: the loop's. Owner: StorageServer.
 
@@ -14,23 +19,31 @@
 namespace dfs {
 
 struct StoreStart {
-  uint64_t incarnation = 0;  // of this start: the wall clock in milliseconds, but above all before
+  uint64_t incarnation = 0;
+  // Identifies this start. It is the wall clock in milliseconds, raised if necessary to exceed all
+  // earlier incarnations.
+
   std::vector<uint64_t> saw;
-  // What had started on this disk before: the last that is known to have registered (1: none), and those since, of
-  // which some may have. If the name server's record names none of them the disk is older than that (C11).
-  bool wasClean = false;  // the last start ended cleanly
-  bool wasDamaged = false;  // one of the two files
+  // The earlier incarnations on this disk: the last one that is known to have registered (1 if
+  // there is none), and all later ones, some of which may have registered too. If the name server
+  // has recorded none of them, this disk is an outdated copy (C11).
+  bool wasClean = false;    // The previous incarnation stopped cleanly.
+  bool wasDamaged = false;  // `incarnation` or its copy was damaged.
 };
 
-inline constexpr size_t kSawMax = 16;  // further starts that do not register are not remembered
+inline constexpr size_t kSawMax = 16;
+// Further starts that do not register are not recorded in `saw`.
 
 Task<StoreStart> beginStart(Env* env);
-// Durable when it resolves. Throws with a sentence if the disk does not take it.
+// Records a new start, which is durable when the task resolves. Throws with an error message if the
+// file cannot be written.
 Task<StoreStart> forgetEarlierStarts(Env* env, StoreStart start);
-// For a store that has lost updates (B12) or all it had: from now on it is an older disk. Throws likewise.
-Task<Errno> noteRegistered(
-    Env* env, uint64_t incarnation);  // the name server has admitted it, whatever it had lost
+// Erases the earlier starts from the record, so that the disk counts as outdated (C11). This is for
+// a store that has lost updates (B12) or all its data. Throws like beginStart().
+Task<Errno> noteRegistered(Env* env, uint64_t incarnation);
+// Records that the name server has admitted this incarnation, and clears the mark of lost updates.
+
 Task<Errno> endCleanly(Env* env, StoreStart start, bool registered);
-// REQUIRES: all that the store has is committed and synced.
+// REQUIRES: all of the store's data is committed and synced.
 
 }  // namespace dfs

@@ -1,12 +1,16 @@
 #pragma once
-// A copy-on-write B+tree in mirrored pages: the backing of a store's index. Each node is verified against the checksum in its parent, up
-// to the superblock. So a key that is not found is certain to be absent, and damage to one file costs nothing.
+// A copy-on-write B+tree in mirrored pages, which backs a store's index. Each node is verified
+// against the checksum in its parent, up to the superblock. So a key that is not found is certain
+// to be absent, and damage to one of the two files loses nothing.
 //
-// Reads are synchronous. They wait for the disk unless prefetch() has brought their nodes into the cache, which makes the loop late,
-// never wrong. They throw, and tell the listener, if a page is bad in both files. The bytes of get() last until the next get().
+// Reads are synchronous. Unless prefetch() has brought their nodes into the cache, they block the
+// event loop on the disk, which affects only latency. If a page is bad in both files, they notify
+// the listener and throw. The bytes that get() returns are valid until the next get().
 //
-// Thread: the loop's. Owner: the index. Without create() or open() it is an empty tree that cannot be committed.
-// Invariant: a page is written only while neither the durable tree nor the one that is read has it.
+// Thread: the loop's. Owner: the index. Before create() or open(), the tree is empty and cannot be
+// committed.
+// Invariant: a page is written only while it belongs neither to the durable tree nor to the tree
+// that readers see.
 
 #include "common/async/waiting.h"
 #include "common/storage/overlay_kv.h"
@@ -23,8 +27,8 @@ class BTree final : public KvBacking, private kj::TaskSet::ErrorHandler {
   BTree(Env& env, DamageListener& listener, size_t cacheBytes = kCacheBytes);
   KJ_DISALLOW_COPY(BTree);
 
-  Task<Errno> create();  // NO_SPACE, IO
-  Task<bool> open();     // false: neither file has an intact tree
+  Task<Errno> create();  // Fails with NO_SPACE or IO.
+  Task<bool> open();     // Returns false if neither file has an intact tree.
 
   kj::Maybe<Bytes> get(uint8_t table, Bytes key) override;
   kj::Own<KvCursor> from(uint8_t table, Bytes key) override;
@@ -32,9 +36,11 @@ class BTree final : public KvBacking, private kj::TaskSet::ErrorHandler {
   void renew() override;
 
   kj::Promise<void> prefetch(uint8_t table, Bytes first, Bytes last, size_t entriesMax);
-  // For a get() of `first` if entriesMax is 0, else for a cursor over so many entries up to `last`.
+  // Loads the nodes that a get() of `first` needs if `entriesMax` is 0. Otherwise loads those that
+  // a cursor needs for at most `entriesMax` entries from `first` to `last`.
   Task<bool> verifyMore(bool fromStart = false);
-  // Reads both copies of one more leaf and the nodes above it, and repairs them, from the cache if both are bad. False: that was the last; the next call starts over.
+  // Reads both copies of the next leaf and of the nodes above it, and repairs bad copies, from the
+  // cache if both are bad. Returns false after the last leaf; the next call then starts over.
 
  private:
   class TableCursor;
@@ -55,13 +61,15 @@ class BTree final : public KvBacking, private kj::TaskSet::ErrorHandler {
   UsedPages used_;
   Superblock durable_;
   Blob usedPagesBlob_;
-  PageRef read_;                   // the root for get() and from()
-  NodePtr lastLeaf_;               // of get()
-  std::vector<uint32_t> retired_;  // free once `read_` is the durable root
-  std::vector<uint32_t>
-      doubtful_;  // of a commit whose superblock may be on the disk: free after the next one
+  PageRef read_;                   // The root that get() and from() use.
+  NodePtr lastLeaf_;               // Keeps the result of the last get() alive.
+  std::vector<uint32_t> retired_;  // Pages that become free once `read_` is the durable root.
+  std::vector<uint32_t> doubtful_;
+  // The pages of failed commits whose superblock may have reached the disk. They are freed after
+  // the next successful commit.
+
   std::string verifyFrom_;
-  std::map<uint8_t, PageRef> verified_;  // the last node of each level
+  std::map<uint8_t, PageRef> verified_;  // The last verified node of each level.
   bool isRepairing_ = false;
   FifoLock writing_;
   kj::TaskSet tasks_{*this};

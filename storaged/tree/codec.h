@@ -1,5 +1,6 @@
 #pragma once
-// The fields of stored records. Numbers are little-endian. A set of units is a count of runs and their bounds, or 255 and a bitmap.
+// Encodes and decodes the fields of stored records. Numbers are little-endian. A set of units is
+// stored as a count of runs followed by their bounds, or as 255 followed by a bitmap.
 //
 // Thread: any. A Decoder throws if its bytes end early.
 

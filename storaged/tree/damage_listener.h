@@ -1,5 +1,5 @@
 #pragma once
-// Who is told when the files that describe a store's blocks turn out to be damaged.
+// Is notified when the files that describe a store's blocks turn out to be damaged.
 //
 // Thread: the loop's.
 
@@ -9,8 +9,10 @@ namespace dfs::block {
 
 class DamageListener {
  public:
-  virtual void survived(
-      std::string what) = 0;  // a sentence; nothing is lost that others do not have
+  virtual void survived(std::string what) = 0;
+  // Reports damage that has destroyed only data of which another copy exists. `what` is a complete
+  // message.
+
   virtual void cannotGoOn(std::string what) = 0;
 
  protected:

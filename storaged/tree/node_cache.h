@@ -1,7 +1,8 @@
 #pragma once
-// The nodes that were used last, up to a size, over the pages that have them all.
+// An LRU cache of tree nodes over MirroredPages, limited to a number of bytes.
 //
-// Thread: the loop's. Owner: BTree. Nodes never change, and one is known by page and checksum: so nothing is ever invalidated.
+// Thread: the loop's. Owner: BTree. Nodes are immutable and are identified by page and checksum, so
+// the cache needs no invalidation.
 
 #include "storaged/tree/tree_node.h"
 
@@ -15,9 +16,9 @@ class NodeCache {
   NodeCache(MirroredPages& pages, size_t bytesMax) : pages_(pages), bytesMax_(bytesMax) {}
   KJ_DISALLOW_COPY(NodeCache);
 
-  NodePtr find(PageRef ref);        // null: it is not in memory
-  Task<NodePtr> load(PageRef ref);  // null: it is bad in both files
-  NodePtr loadNow(PageRef ref);     // the same; the loop waits for the disk
+  NodePtr find(PageRef ref);        // Returns null if the node is not cached.
+  Task<NodePtr> load(PageRef ref);  // Returns null if the node is bad in both files.
+  NodePtr loadNow(PageRef ref);     // Works like load(), but blocks the event loop.
   NodePtr add(Blob blob);
 
  private:
@@ -26,7 +27,7 @@ class NodeCache {
   MirroredPages& pages_;
   const size_t bytesMax_;
   size_t bytes_ = 0;
-  std::list<NodePtr> recent_;  // the newest first
+  std::list<NodePtr> recent_;  // The most recently used node comes first.
   std::unordered_map<uint32_t, std::list<NodePtr>::iterator> byPage_;
 };
 

@@ -1,7 +1,7 @@
 #pragma once
 // A position among the entries of a tree's leaves.
 //
-// Thread: the loop's. It keeps the nodes on its path alive.
+// Thread: the loop's. The cursor keeps the nodes on its path alive.
 
 #include "storaged/tree/tree_node.h"
 
@@ -11,10 +11,11 @@ namespace dfs::block {
 
 class TreeCursor {
  public:
-  using Fetch = std::function<NodePtr(PageRef)>;  // null ends the walk
+  using Fetch = std::function<NodePtr(PageRef)>;  // A null result invalidates the cursor.
 
   TreeCursor(Fetch fetch, PageRef root, std::string_view key) : fetch_(kj::mv(fetch)) {
-    // In the leaf where that key belongs, on the first entry that is not less: perhaps past its end.
+    // Starts at the first entry that is not less than `key`, in the leaf where `key` belongs. That
+    // position may be past the leaf's end; see settle().
     if (root.page != 0) descend(root, key);
   }
 
@@ -24,7 +25,7 @@ class TreeCursor {
   NodePtr leaf() const { return path_.back().node; }
 
   void settle() {
-    // From past the end of a leaf to the beginning of the next.
+    // If the cursor is past the end of a leaf, moves it to the beginning of the next leaf.
     if (path_.empty() || valid()) return;
     while (!path_.empty() && ++path_.back().at >= path_.back().node->size()) path_.pop_back();
     if (!path_.empty()) descend(path_.back().node->child(path_.back().at), {});

@@ -1,6 +1,6 @@
 #pragma once
-// A node of the tree, as it is stored: its level (0: a leaf), then its entries in order of keys. The value of an entry in a branch
-// refers to a child, and its key is the child's lowest.
+// A node of the tree, as it is stored: its level (0 for a leaf), then its entries in key order. In
+// a branch, an entry's value refers to a child, and its key is that child's lowest key.
 //
 // Thread: any; immutable.
 
@@ -21,7 +21,8 @@ struct TreeEntry {
 
 struct ChildRef {
   PageRef first;
-  uint16_t bytes;  // of the child, up to a page: whether it has room is known without reading it
+  uint16_t bytes;
+  // The child's size, capped at one page. It tells whether the child has room without reading it.
 };
 std::string encode(const ChildRef& child);
 ChildRef decodeChild(std::string_view value);

@@ -1,5 +1,5 @@
 #pragma once
-// Which pages of a tree's files are in use: one bit each, stored with every commit.
+// A bitmap of the pages that are in use in a tree's files. It is stored with every commit.
 //
 // Thread: any. Owner: BTree.
 
@@ -15,7 +15,7 @@ class UsedPages {
       : bits_(kj::mv(stored)) {}
 
   uint32_t take() {
-    // The lowest, so that the files can shrink.
+    // Allocates the lowest free page, so that the files can shrink.
     while (searchFrom_ < bits_.size() && bits_[searchFrom_] == '\xff') ++searchFrom_;
     if (searchFrom_ == bits_.size()) bits_.push_back(0);
     auto bit = std::countr_one(static_cast<uint8_t>(bits_[searchFrom_]));
@@ -30,14 +30,14 @@ class UsedPages {
     while (bits_.back() == 0) bits_.pop_back();
   }
 
-  uint32_t end() const {  // beyond the last one
+  uint32_t end() const {  // Returns the number of the last used page plus one.
     return static_cast<uint32_t>(bits_.size() * 8 -
                                  std::countl_zero(static_cast<uint8_t>(bits_.back())));
   }
   const std::string& stored() const { return bits_; }
 
  private:
-  std::string bits_;  // the last byte is not 0
+  std::string bits_;  // The last byte is never 0.
   size_t searchFrom_ = 0;
 };
 

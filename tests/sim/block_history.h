@@ -1,5 +1,6 @@
 #pragma once
-// A history about the blocks of files: random contents, truncation, and the space on the stores.
+// A fixture for scripted tests of file blocks: random contents, truncation, and space on the
+// stores.
 
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/snapshots.h"
@@ -15,7 +16,7 @@ struct BlockHistory : History {
       : History({.replicas = 2, .blockBytes = kBlock, .nameservers = nameServers}) {}
 
   std::string put(const File& file, uint64_t offset, size_t bytes, bool durable = true) {
-    // Client 0 writes random bytes, which are returned.
+    // Writes random bytes through client 0, and returns them.
     std::string text(bytes, 0);
     for (auto& c : text) c = static_cast<char>(world.random.next());
     auto data = kj::heapArray(reinterpret_cast<const kj::byte*>(text.data()), bytes);
@@ -32,7 +33,7 @@ struct BlockHistory : History {
     return got.ok() ? std::string(got->begin(), got->end()) : nameOf(got.err()).cStr();
   }
   std::string contents(InodeId ino, uint64_t from = 0) {
-    // As client 1 reads them.
+    // Reads the file through client 1.
     auto handle = get(vfs(1).open(ino, O_RDONLY, {}))->handle;
     auto text = textOf(get(vfs(1).read(handle, from, 2 * kBlock)));
     get(vfs(1).release(handle));
@@ -47,7 +48,7 @@ struct BlockHistory : History {
     return get(vfs(1).lookup(top->ino, name))->ino;
   }
   uint64_t unitsOnDisk() {
-    // Of the fuller store.
+    // Returns the number of data units on the fuller of the two stores.
     return std::max(machineOf("store1").disk.usedBytes("/segments/"),
                     machineOf("store2").disk.usedBytes("/segments/")) /
            kUnitBytes;

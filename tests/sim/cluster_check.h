@@ -6,7 +6,8 @@
 namespace dfs {
 
 std::vector<std::string> checkCluster(SimCluster& cluster, bool lostWritesExpected);
-// The problems found by the name server's check, by comparing the replicas of every block, and by
-// searching for blocks that nobody names or that their chain has left.
+// Returns the problems that it finds by running the name server's check, by comparing the replicas
+// of every block, and by searching for blocks that no metadata references or that remain on a store
+// which has left their chain.
 
 }  // namespace dfs

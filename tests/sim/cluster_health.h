@@ -1,5 +1,6 @@
 #pragma once
-// Why a simulated cluster is not healthy. Each function returns an empty string if its part is.
+// Explains why a simulated cluster is not healthy. Each function checks one aspect, and returns an
+// empty string if that aspect is healthy.
 //
 // Thread: the simulator's.
 
@@ -7,9 +8,11 @@
 
 namespace dfs {
 
-std::string membershipTrouble(SimCluster& cluster);  // of a group whose members all run
+std::string membershipTrouble(SimCluster& cluster);
+// Checks the group of name servers, and assumes that all its members are running.
+
 std::string replicaTrouble(SimCluster& cluster, uint32_t store, bool lostWritesExpected);
-// REQUIRES: that store is ready.
-std::string chainTrouble(SimCluster& cluster);  // asks for the view, so virtual time passes
+// Checks one store for bad replicas. REQUIRES: the store is ready.
+std::string chainTrouble(SimCluster& cluster);  // Requests the view, so virtual time passes.
 
 }  // namespace dfs

@@ -1,9 +1,9 @@
 #pragma once
-// Keeps the blocks of a seeded run changing between replicas and fragments. It changes the root's cold
-// rule, and has heads convert random blocks, also those that are being written, as a late request of
-// the leader might. In between it consults the FragmentOracle.
+// Keeps the blocks of a seeded run changing between replicas and fragments. It changes the root's
+// cold rule, and makes chain heads convert random blocks, even blocks that are being written, as a
+// delayed request from the leader might. In between it checks the stores with FragmentOracle.
 //
-// Thread: the simulator's. Owner: a run; what it is given outlives it.
+// Thread: the simulator's. Owner: a run. The cluster, the journal and the faults outlive it.
 
 #include "common/base/cold_rule.h"
 #include "tests/sim/faults.h"
@@ -11,7 +11,9 @@
 namespace dfs {
 
 void convertAtHead(SimCluster& cluster, BlockId block, ErasureCode code);
-// If it has one, and its chain has the stripe; otherwise that is asked for. REQUIRES: a leader.
+// Queues the block's conversion to `code` at the head of its chain, if the chain has a head. Also
+// asks the leader for the stripe, without which the conversion does not happen.
+// REQUIRES: the cluster has a leader.
 
 class ColdAdmin {
  public:
@@ -19,12 +21,18 @@ class ColdAdmin {
   ~ColdAdmin() noexcept(false);
   KJ_DISALLOW_COPY(ColdAdmin);
 
-  static void unthrottle(SimCluster& cluster);  // before its stores start (H5)
+  static void unthrottle(SimCluster& cluster);
+  // Turns off the throttling of repairs and conversions (H5). Call it before the stores start.
+
   void start(const Faults& faults);
-  void startWithOneRule(
-      uint64_t pauseMsMax);  // for workloads that a recall of all leases would upset
-  void stop();  // on a healthy cluster; what is cold then stays so, and nothing else becomes cold
-  void finalCheck();  // stops it, and runs fsck
+  void startWithOneRule(uint64_t pauseMsMax);
+  // Works like start(), but sets the rule only once. This is for workloads that would be disturbed
+  // by the recall of all leases at a rule change.
+
+  void stop();
+  // Blocks that are cold stay cold, and no others become cold. REQUIRES: the cluster is healthy.
+
+  void finalCheck();  // Calls stop(), and runs fsck.
   uint64_t encodings() const { return manifests_.size(); }
 
  private:
@@ -36,12 +44,12 @@ class ColdAdmin {
 
   SimCluster& cluster_;
   Journal& journal_;
-  const Faults* faults_ = nullptr;  // null: the rule does not change
+  const Faults* faults_ = nullptr;  // If it is null, the rule does not change.
   SimRandom random_;
   kj::Own<SimProcess> process_;
   kj::Own<Vfs> vfs_;
   ColdRule rule_;
-  std::set<uint64_t> manifests_;  // that it has seen
+  std::set<uint64_t> manifests_;  // The ids of all manifests seen so far.
   bool isStopping_ = false;
   kj::Promise<void> running_ = nullptr;
 };

@@ -1,5 +1,6 @@
 #pragma once
-// A history in which client 0 fills the directory `home`, and both clients then start cold.
+// A fixture in which client 0 fills the directory `home`, and both clients then start with empty
+// caches.
 
 #include "common/base/limits.h"
 #include "tests/sim/history.h"

@@ -1,5 +1,6 @@
 #pragma once
-// What client 0 of a cluster records for a successor, as a mount does with `-o recover`.
+// Makes client 0 of a cluster keep crash recovery records, as a mount does with `-o recover`, and
+// restarts the client from them.
 //
 // Owner: a test; declare it before the cluster, which it must outlive.
 
@@ -12,7 +13,8 @@ namespace dfs {
 
 inline kj::Own<RecoveryTable> succeed(RecoveryTable& table, const Unanswered& unanswered,
                                       schema::ClientState::Builder state) {
-  // Fills the state of a successor, and returns its table. `table` must outlive the old client.
+  // Fills `state` for the process that succeeds a crashed client, and returns the successor's
+  // table. `table` must outlive the crashed client.
   state.setRoot(kRootInode.value);
   stateAfterCrash(RecoveryRecords(kj::AutoCloseFd(dup(table.fd()))), unanswered, state);
   state.getSession().setRecoveries(1);

@@ -1,14 +1,16 @@
 #pragma once
-// Checks that a mount which lives loses nothing, and that one which dies loses only unsynced work (S8, Y9). It runs beside the main
-// workload, with its own directory and two mounts of its own on the clients' machines. Its programs never pause for a loss: just
-// before one, they work faster.
+// Checks that a surviving mount loses nothing, and that a mount which dies loses only unsynced work
+// (S8, Y9). It runs beside the main workload, with its own directory and two mounts of its own on
+// the clients' machines. Its programs do not pause for a fault that loses data; just before such a
+// fault, they work faster.
 //
-// For each file, name and attribute it keeps two sets of states. `latest` has the result of all acknowledged calls; `allowed` has
-// every state since the last successful fsync. Whatever is read, on any mount, must be readable and allowed. It must also be the
-// latest, and no call may fail, whatever befalls the servers. There are these exceptions:
+// For each file, name and attribute it keeps two sets of states. `latest` has the result of all
+// acknowledged calls; `allowed` has every state since the last successful fsync. On any mount,
+// every read must succeed and return an allowed state. That state must also be the latest, and no
+// call may fail, whatever happens to the servers. There are these exceptions:
 //   - A mount's death widens `latest` to `allowed`, unless a successor recovers from it.
-//   - Once a session may have ended, other mounts and all names may show older states, and calls may fail. A file's own mount may
-//     lose its latest state only to a recovered copy.
+//   - Once a session may have ended, other mounts and all names may show older states, and calls
+//     may fail. A file's own mount may lose the latest state only if it has saved a recovered copy.
 //   - Once a disk has been full, calls may fail and writes be lost.
 //
 // Thread: the simulator's. Owner: a run.
@@ -56,20 +58,22 @@ class DurabilityWorkload final : public Workload {
 
   struct File {
     InodeId ino;
-    uint32_t mount = 0;               // that changes it
-    std::vector<FileHandle> handles;  // there
+    uint32_t mount = 0;               // The mount that changes the file.
+    std::vector<FileHandle> handles;  // Its open handles on that mount.
     FileStates latest, allowed;
     uint8_t lastValue = 0;
   };
-  using Values = std::set<uint64_t>;  // of a name: inode numbers; 0: it is absent
+  using Values = std::set<uint64_t>;
+  // For a name, these are inode numbers, and 0 means that the name is absent.
+
   static constexpr uint64_t kAnyValue = UINT64_MAX;
   struct Item {
     Values latest{0}, allowed{0};
   };
   struct Directory {
     InodeId ino;
-    std::map<std::string, Item>
-        items;  // names, and the directory's own mode and extended attribute
+    std::map<std::string, Item> items;
+    // The directory's names, and its own mode and extended attribute.
   };
   using Directories = std::array<Directory, 2>;
 
@@ -92,8 +96,10 @@ class DurabilityWorkload final : public Workload {
     return mounts_[mount].call(kj::mv(work));
   }
   std::string describe(uint32_t program, uint32_t mount, const std::string& what);
-  bool changed(const std::string& what, Errno err);    // it may fail only if mayFail()
-  bool succeeded(const std::string& what, Errno err);  // it must not fail
+  bool changed(const std::string& what, Errno err);
+  // Returns whether a change has succeeded. An error fails the run, unless mayFail() explains it.
+
+  bool succeeded(const std::string& what, Errno err);  // Any error fails the run.
   bool mayFail() const { return hasLostClients_ || hadFullDisk_; }
   bool delaysNames() const;
   void excuseFromPolicy(InodeId file);
@@ -107,7 +113,10 @@ class DurabilityWorkload final : public Workload {
   Task<void> changeSpace(uint32_t id, FileHandle handle);
   Task<bool> syncFile(uint32_t id, FileHandle handle);
   Task<void> checkFile(uint32_t id, uint32_t mount, std::string when);
-  Task<void> acceptLoss(uint32_t id, std::string what);  // It needs a recovered copy.
+  Task<void> acceptLoss(uint32_t id, std::string what);
+  // Accepts that the file has lost its latest state. Fails the run if there is no recovered copy,
+  // unless a disk has been full.
+
   Task<Outcome<std::string>> readFile(uint32_t mount, InodeId ino);
   Task<void> toggleSnapshot(uint32_t id);
   using Change = std::function<void(FileStates&)>;
@@ -125,7 +134,7 @@ class DurabilityWorkload final : public Workload {
   Task<Outcome<uint64_t>> readItem(uint32_t mount, InodeId directory, std::string name);
   struct Effect {
     Item* item;
-    Values latest;        // afterwards
+    Values latest;        // The item's values after the change.
     Values allowed = {};  // These are possible too, if earlier changes were lost.
   };
   using Effects = std::vector<Effect>;
@@ -133,7 +142,7 @@ class DurabilityWorkload final : public Workload {
 
   SimCluster& cluster_;
   Journal& journal_;
-  PolicyAdmin* const admin_;  // null: no policies
+  PolicyAdmin* const admin_;  // Null if the run uses no storage policies.
   kj::Own<Workload> main_;
   SimRandom random_;
   std::array<kj::Own<RecoveryTable>, kMounts> tables_;
@@ -141,10 +150,13 @@ class DurabilityWorkload final : public Workload {
   InodeId fileDirectory_;
   std::array<File, kFiles> files_;
   std::array<Directories, kMounts> directories_;
-  std::set<uint64_t> completeFiles_;  // synced, or put in another's place (O3)
+  std::set<uint64_t> completeFiles_;
+  // Files that must have their full contents, because they were synced or have replaced another
+  // file by a rename (O3).
+
   std::optional<uint64_t> snapshot_;
   uint64_t serial_ = 0;
-  std::map<uint32_t, std::string> now_;  // by program
+  std::map<uint32_t, std::string> now_;  // The current operation of each program.
   uint64_t burstEndNs_ = 0;
   Signal burstBegins_;
   kj::Promise<void> lastBurst_ = nullptr;

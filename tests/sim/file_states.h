@@ -1,5 +1,6 @@
 #pragma once
-// The set of states in which a file may be: some sizes, and some values for each cell. A cell is 512 equal bytes.
+// The set of states in which a file may be: the possible sizes, and the possible values of each
+// cell. A cell is 512 equal bytes.
 //
 // Thread: any; a value. Sizes, offsets and counts are in cells.
 
@@ -15,7 +16,7 @@ class FileStates {
  public:
   static constexpr uint32_t kCellBytes = 512;
 
-  // Each applies the change to every state. A new set has only the empty file.
+  // Each of these applies its change to every state. A new set contains only the empty file.
   void write(uint32_t at, uint32_t count, uint8_t value);
   void append(uint32_t count, uint8_t value);
   void resize(uint32_t size);
@@ -24,18 +25,21 @@ class FileStates {
 
   void add(const FileStates& other);
   void addPartialGrowth();
-  // Any size between the least and the greatest, and holes past the least: blocks are committed in any order.
-  bool narrowTo(uint32_t size);  // false: it cannot have that size
+  // Also allows every size between the smallest and the largest, and holes beyond the smallest,
+  // because blocks are committed in any order.
+  bool narrowTo(uint32_t size);
+  // Keeps only the states of that size. Returns false, and changes nothing, if there are none.
 
   uint32_t largest() const { return *sizes_.rbegin(); }
-  std::string mismatch(const std::string& bytes) const;  // empty: they are one of the states
+  std::string mismatch(const std::string& bytes) const;
+  // Describes how `bytes` differ from the set, or returns "" if they are one of its states.
 
  private:
   void allow(uint32_t from, uint32_t end, uint8_t value);
 
   std::set<uint32_t> sizes_{0};
-  std::vector<std::bitset<256>>
-      cells_;  // up to largest(): the values in the states that have the cell
+  std::vector<std::bitset<256>> cells_;
+  // For each cell below largest(), its values in the states that have this cell.
 };
 
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// A simulated cluster with a group of name servers, for the histories of failover and of membership.
+// A simulated cluster with a group of name servers, for scripted tests of failover and membership.
 
 #include "tests/sim/history.h"
 
@@ -16,7 +16,7 @@ struct GroupHistory : History {
                  .nameservers = members,
                  .shortLog = true},
                 begun, seed) {
-    if (begun) pass(1000);  // until the log has the holders
+    if (begun) pass(1000);  // Wait until the log records the lease holders.
   }
   ~GroupHistory() noexcept(false) { EXPECT_EQ(unexpectedEnds, std::vector<std::string>()); }
 

@@ -1,7 +1,8 @@
 #pragma once
-// One regular file in a client's kernel, after Linux's fs/fuse and mm/filemap.c: its size, attribute
-// version, inode lock, and pages with their locks. Each call is a thread of its own, which runs
-// arbitrarily late after every sleep, and is not preempted otherwise. There are no dirty pages.
+// Models one regular file in a client's kernel, following Linux's fs/fuse and mm/filemap.c: its
+// size, attribute version, inode lock, and pages with their locks. Each call is a thread of its
+// own, which resumes arbitrarily late after every sleep, and is not preempted otherwise. There are
+// no dirty pages.
 //
 // Thread: the simulator's. Owner: KernelModel; each call keeps a reference of its own.
 
@@ -17,26 +18,28 @@
 namespace dfs {
 
 struct KernelTraits {
-  // What the inodes of one kernel share.
+  // The state that the inodes of one kernel share.
   VirtualTime& time;
-  SimRandom random;  // its own, so that scheduling does not shift the rest of a history
+  SimRandom random;  // A separate generator, so that scheduling does not affect the rest of a run.
   enum Release { LINUX_6_1, LINUX_6_12, LINUX_7 } release = static_cast<Release>(random.below(3));
   uint32_t latePercent = 2;
   uint64_t lateMsMax = 20;
-  bool splitsWrites = false;      // after a partly written page without data, as Linux does
+  bool splitsWrites = false;
+  // Whether a write is split after a partly written page that is not up to date, as in Linux.
+
   uint64_t attrVersion = 0;       // fuse_conn::attr_version
-  uint64_t interruptedReads = 0;  // which the application has repeated
+  uint64_t interruptedReads = 0;  // Reads that the application has repeated after EINTR.
   std::set<int32_t> seeking = {};
   std::function<void(kj::StringPtr)> trace = {};
 
-  kj::Promise<void> scheduled();  // a thread that was woken gets a processor
+  kj::Promise<void> scheduled();  // Resolves when a woken thread gets a processor.
 };
 
 struct Descriptor {
   Vfs& vfs;
   FileHandle handle;
   bool direct = false;  // Vfs::Opened::direct
-  int32_t tid = 0;      // of the thread that uses it; 0: invisible to the mount
+  int32_t tid = 0;      // The calling thread. Zero means that the mount cannot see the thread.
 };
 
 class InodeModel final : public kj::Refcounted {
@@ -47,13 +50,15 @@ class InodeModel final : public kj::Refcounted {
   std::optional<Attr> validAttributes() const;
   void expireAttributes() { validUntilNs_ = 0; }
   Task<void> accept(Attr attr, uint64_t timeoutMs, uint64_t asked);  // fuse_change_attributes
-  Task<void> overwrite(Attr attr);  // the same for a reply that is never discarded
+  Task<void> overwrite(Attr attr);  // Works like accept(), for a reply that is never discarded.
 
   // --- system calls
-  Task<Outcome<Attr>> stat(Descriptor fd);  // handle 0: by path
+  Task<Outcome<Attr>> stat(Descriptor fd);  // A handle of 0 means a stat by path.
   Task<Outcome<Vfs::Opened>> open(Descriptor fd, int flags);
   Task<Outcome<std::string>> read(Descriptor fd, uint64_t offset, uint32_t bytes);
-  Task<Outcome<std::string>> splice(Descriptor fd, uint64_t offset, uint32_t bytes);  // no GETATTR
+  Task<Outcome<std::string>> splice(Descriptor fd, uint64_t offset, uint32_t bytes);
+  // Works like read(), but sends no GETATTR first.
+
   Task<Outcome<uint64_t>> seekToEnd(Descriptor fd);
   Task<Outcome<uint32_t>> write(Descriptor fd, uint64_t offset, std::string data, bool append);
   Task<Outcome<Attr>> setattr(Descriptor fd, SetAttr set);
@@ -80,7 +85,7 @@ class InodeModel final : public kj::Refcounted {
 
   template <typename... Parts> void trace(Parts&&... parts);
   Page& pageAt(uint64_t index);
-  static kj::Own<Page> lockNow(Page& page);  // until the result goes
+  static kj::Own<Page> lockNow(Page& page);  // The page stays locked while the result lives.
   Task<void> sleepOn(kj::Own<Page> page);
   void remove(uint64_t index);
   Task<void> truncatePages(uint64_t from, uint64_t end = UINT64_MAX);

@@ -1,11 +1,11 @@
 #pragma once
-// Checks that the last good copy of synced data is never overwritten or dropped. It sees what the
-// stores do to their blocks, and knows nothing of how they choose among replicas.
+// Checks that the last good copy of synced data is never overwritten or dropped. It observes what
+// the stores do to their blocks, and knows nothing of how they choose among replicas.
 //
-// A version of a block is *safe* once it is committed, and synced on all members that serve. A copy
-// *has* it if it is that version or was made from it by updates. When a store replaces or erases such
-// a copy of a block that a file uses, another store must have one that no read has found damaged, or
-// the copy must have been set aside.
+// A version of a block is *safe* once it is committed, and synced on all serving members. A copy
+// *has* the safe version if it is that version or was derived from it by updates. When a store
+// replaces or erases such a copy of a block that a file uses, either another store must have such a
+// copy that no read has found damaged, or the first store must have set its copy aside.
 //
 // Thread: the simulator's. Owner: SimCluster; it outlives the stores.
 
@@ -25,11 +25,13 @@ class LastCopyOracle {
 
   const std::vector<std::string>& violations() const { return violations_; }
 
-  // What happens at a store, as told by watchStore().
+  // These methods report events at a store. The wrapper from watchStore() calls most of them.
   using Versions = std::map<BlockId, BlockVersion>;
   void opened(uint32_t store, BlockStore& blocks);
   void diskLost(uint32_t store);
-  void updating(uint32_t store, BlockId block, BlockVersion to);  // by a write, or by an install
+  void updating(uint32_t store, BlockId block, BlockVersion to);
+  // The block is about to change, by a write or by an install.
+
   void changed(uint32_t store, BlockId block, BlockStore& blocks);
   void committed(BlockId block, BlockVersion at);
   Versions unsynced(uint32_t store);
@@ -64,6 +66,7 @@ class LastCopyOracle {
 };
 
 kj::Own<BlockStore> watchStore(kj::Own<BlockStore> blocks, uint32_t store, LastCopyOracle& oracle);
-BlockStore& unwatched(BlockStore& blocks);  // the one inside, if it is watched
+BlockStore& unwatched(BlockStore& blocks);
+// Returns the store that watchStore() has wrapped, or `blocks` itself if it is no such wrapper.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// Both sides of a mirror in one simulated cluster. Client 0 is a user; 1 and 2 are the commands.
+// Both sides of a mirror in one simulated cluster. Client 0 is a user, and clients 1 and 2 run the
+// sending and the receiving `dfs mirror` command.
 
 #include "common/program/command_failure.h"
 #include "tests/sim/random_tree.h"
@@ -23,7 +24,7 @@ struct MirrorRecorder final : MirrorObserver {
 };
 
 class MirrorCommand {
-  // One process of `dfs mirror`. Dropping it is a kill, unless exit() came first.
+  // One process of `dfs mirror`. Destroying it kills the process, unless exit() was called first.
  public:
   MirrorCommand(History& c, uint32_t client, const std::string& path)
       : process_(c, client),
@@ -110,7 +111,8 @@ struct MirrorHistory : History {
     bool isScheduled = false;
   };
   std::string sync(Sync how) {
-    // "" if it has updated the copy, "killed", "waits", or its error.
+    // Runs one round. Returns "" if it has updated the copy, or else "killed", "waits" or the error
+    // message.
     MirrorCommand command(*this, 2, how.copy);
     command.claim();
     if (how.isScheduled) command.copy.markScheduled();

@@ -1,5 +1,6 @@
 #pragma once
-// A history with SSDs and hard disks: files of any size, policies, and the oracle's verdict on where they are.
+// A fixture with SSDs and hard disks. It makes files of any size, sets policies, and checks the
+// placement of the files with RedundancyOracle.
 
 #include "nameserver/backup/dump.h"
 #include "tests/sim/policy_admin.h"
@@ -14,7 +15,7 @@ struct MixedHistory : SecureHistory {
   using Problems = std::vector<std::string>;
 
   static SimShape hybrid(uint32_t nameservers = 1) {
-    // Three hosts. The stores with even indexes are SSDs.
+    // There are three hosts. The stores with even indexes are SSDs.
     return {.stores = 6,
             .replicas = 2,
             .delaysNames = true,
@@ -34,7 +35,7 @@ struct MixedHistory : SecureHistory {
   }
   InodeId mkdir(const std::string& name, InodeId parent = kRootInode) {
     auto made = get(vfs(0).mkdir(parent, name, 0777, {}))->ino;
-    EXPECT_EQ(get(vfs(0).fsync(made, false)), Errno::OK);  // other clients use its number
+    EXPECT_EQ(get(vfs(0).fsync(made, false)), Errno::OK);  // Other clients use its inode number.
     return made;
   }
   Vfs::Created begin(InodeId parent, const std::string& name, uint32_t by = 0) {
@@ -42,7 +43,7 @@ struct MixedHistory : SecureHistory {
         vfs(by).create(parent, name, 0666, O_RDWR | (name.empty() ? O_TMPFILE : O_CREAT), {}));
   }
   Errno grow(const Vfs::Created& file, size_t bytes, uint32_t by = 0) {
-    // To that size, in writes as a kernel sends them.
+    // Extends the file to `bytes`, in writes of the size that a kernel sends.
     constexpr size_t kWriteBytes = 128U << 10;
     auto text = textOf(file.attr.ino, bytes);
     for (auto& size = sizes[file.attr.ino]; size < bytes;) {
@@ -88,9 +89,9 @@ struct MixedHistory : SecureHistory {
     return get(vfs(by).rename(from, name, to, name, 0, {}));
   }
 
-  // --- where they are
+  // --- where the files are stored
   std::string whereIs(InodeId file) {
-    // The classes of the stores that have each block, as they report them: "ss hh".
+    // Returns the reported classes of the stores that have each block, such as "ss hh".
     std::string text;
     for (auto& placed : blocksOf(file)) {
       std::string classes;

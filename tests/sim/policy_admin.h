@@ -1,6 +1,7 @@
 #pragma once
-// The administrator of a seeded run with mixed classes. While workload and faults go on, it sets and
-// removes policies, corrects classes, and converts files with a command that is killed now and then.
+// The administrator of a seeded run with mixed classes. While the workload and the faults go on, it
+// sets and removes policies, corrects the classes of stores, and converts files with a command that
+// is killed now and then.
 //
 // Thread: the simulator's. Owner: a run; cluster and journal outlive it.
 // Invariants:
@@ -18,7 +19,8 @@ inline bool hasClasses(uint64_t seed) {
 }
 
 Task<Outcome<uint64_t>> convertFile(Vfs& vfs, InodeId file, FileHandle keeper);
-// All steps; returns the bytes that have moved. `vfs` outlives it.
+// Runs all steps of a file's conversion to its policy, and returns the number of bytes moved. `vfs`
+// must outlive the task.
 
 class PolicyAdmin {
  public:
@@ -26,25 +28,28 @@ class PolicyAdmin {
   ~PolicyAdmin() noexcept(false);
   KJ_DISALLOW_COPY(PolicyAdmin);
 
-  bool usesSingleReplicas() const {
-    return usesSingleReplicas_;
-  }  // then no fault may destroy a disk
-  void manage(InodeId directory) {
-    directories_.push_back(directory);
-  }                                 // its policy changes at any time
-  void start(uint64_t pauseMsMax);  // between two of its actions
-  void stop();                      // it ends the action that is under way
-  void finalCheck();                // on a healthy cluster, when all operations have ended
+  bool usesSingleReplicas() const { return usesSingleReplicas_; }
+  // If this is true, no fault may destroy a disk.
+
+  void manage(InodeId directory) { directories_.push_back(directory); }
+  // Lets the administrator change the directory's policy at any time.
+
+  void start(uint64_t pauseMsMax);  // `pauseMsMax` limits the pause between two actions.
+  void stop();                      // Waits for the current action to finish.
+  void finalCheck();  // REQUIRES: the cluster is healthy, and all operations have ended.
 
   struct Change {
     bool isMade = false;
     std::optional<StoragePolicy> policy;
   };
   Task<Change> changePolicy(Vfs& by, InodeId directory);
-  // To a random one, for a workload that has to know when. `by` is not lost meanwhile.
+  // Gives the directory a random policy, or none. This is for a workload that has to know when the
+  // policy changes. The client `by` must survive the call.
 
   size_t mark() const { return states_.size() - (isChanging_ ? 2 : 1); }
-  std::vector<PolicyMap> statesSince(size_t mark) const;  // all that may have applied since then
+  std::vector<PolicyMap> statesSince(size_t mark) const;
+  // Returns all sets of policies that may have been in force since that result of mark().
+
   RedundancyOracle& oracle() { return oracle_; }
   uint64_t changes() const { return changes_; }
   uint64_t convertedBytes() const { return convertedBytes_; }
@@ -75,8 +80,10 @@ class PolicyAdmin {
   RedundancyOracle oracle_;
   const bool usesSingleReplicas_, correctsClasses_;
   std::vector<InodeId> directories_;
-  std::vector<PolicyMap> states_{1};  // the last may be one that a change is trying to reach
-  std::map<uint32_t, StorageClass> corrections_;  // which may or may not have been taken
+  std::vector<PolicyMap> states_{1};  // The last one may be the goal of a change in progress.
+  std::map<uint32_t, StorageClass> corrections_;
+  // The classes that were ordered for stores. The orders may or may not have taken effect.
+
   bool isChanging_ = false, isStopping_ = false, isActing_ = false;
   uint64_t changes_ = 0, convertedBytes_ = 0;
   kj::Promise<void> acting_ = nullptr;

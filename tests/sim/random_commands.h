@@ -13,20 +13,23 @@
 namespace dfs {
 
 struct CommandTarget {
-  InodeId directory, toDirectory;  // the second of a rename or link
+  InodeId directory, toDirectory;  // `toDirectory` is the destination of a rename or link.
   std::string name, toName;
-  InodeId subject;  // whose attributes may change; 0: the name is free, so mostly it is created
+  InodeId subject;
+  // The inode whose attributes may change. Zero means that the name is free, and then most commands
+  // create it.
+
   bool isDirectory = false;
 };
 
-uint32_t randomOwnerId(SimRandom& random);       // of a user or group: root, or one of two others
-std::string randomEntryName(SimRandom& random);  // "a" to "e"
+uint32_t randomOwnerId(SimRandom& random);       // Returns a user or group id: 0 (root), 1 or 2.
+std::string randomEntryName(SimRandom& random);  // Returns one of "a" to "e".
 std::string randomAcl(SimRandom& random);
-// In the kernel's format. Half of them say no more than a mode.
+// Returns an ACL in the kernel's format. Half of the ACLs are equivalent to a mode.
 
-// With random groups. Root has all capabilities, and others rarely.
+// Picks random groups. Root gets all capabilities, and other users rarely do.
 void fillRandomCredentials(SimRandom& random, uint32_t uid, schema::Credentials::Builder to);
-// A create has no inode number, and makes no device.
+// If the command is a create, it has no inode number, and never makes a device.
 void fillRandomCommand(SimRandom& random, const CommandTarget& target,
                        schema::Command::Do::Builder what);
 

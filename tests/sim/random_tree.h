@@ -1,7 +1,7 @@
 #pragma once
 // Random changes to a directory, and a full scan of it to compare with.
 //
-// Thread: the simulator's. The history outlives both.
+// Thread: the simulator's. The History outlives TreeUser and RandomChanges.
 
 #include "common/posix/acl.h"
 #include "common/posix/xattr.h"
@@ -18,16 +18,16 @@ namespace dfs {
 inline constexpr uint32_t kRandomTreeBlockBytes = 4 * kUnitBytes;
 
 struct ScannedEntry {
-  InodeId parent, ino;  // as the name server knows them
+  InodeId parent, ino;  // The name server's inode numbers, also in a snapshot.
   std::string name;
   Attr attr;
-  std::string attributes;  // all that a snapshot diff compares, as text
-  std::string contents;    // or the link's target
+  std::string attributes;  // All attributes that a snapshot diff compares, as text.
+  std::string contents;    // For a symlink, its target.
 };
-using ScannedTree = std::map<std::string, ScannedEntry>;  // by path; "" is the top
+using ScannedTree = std::map<std::string, ScannedEntry>;  // Keyed by path; "" is the top.
 
 class TreeUser {
-  // One client's paths, as root.
+  // Accesses files by path through one client, as root.
  public:
   TreeUser(History& history, uint32_t client)
       : c(history), vfs(history.vfs(client)), host(history.client(client).process->env, vfs) {}
@@ -104,7 +104,8 @@ class TreeUser {
 };
 
 inline std::vector<std::string> comparable(const ScannedTree& tree) {
-  // What a copy must have, a line for each name. Hard links show as the first path of their inode.
+  // Returns what a copy of the tree must reproduce, one line for each name. Hard links are
+  // identified by the first path of their inode.
   std::vector<std::string> lines;
   std::map<InodeId, std::string> firstPaths;
   for (auto& [path, entry] : tree) {
@@ -116,7 +117,8 @@ inline std::vector<std::string> comparable(const ScannedTree& tree) {
 }
 
 class RandomChanges {
-  // Refused ones are part of the mix. It remembers inodes, so it also changes what was moved away.
+  // Makes random changes, some of which the file system refuses. It remembers inodes, so it also
+  // changes those that were moved out of the tree.
  public:
   RandomChanges(TreeUser& user, uint64_t seed, const std::vector<HeldInode>& tops)
       : c_(user.c),
@@ -199,7 +201,7 @@ class RandomChanges {
     } else {
       c_.get(vfs_.fallocate(file->handle(), SpaceChange::PUNCH, at, bytes, true, nullptr));
     }
-    if (random_.chance(30)) setMtime(inode);  // as if nothing had happened
+    if (random_.chance(30)) setMtime(inode);  // Hide the change from a comparison of mtimes.
   }
 
   void setMtime(const HeldInode& inode) {
@@ -233,7 +235,7 @@ class RandomChanges {
   }
 
   void setAcl(const HeldInode& inode) {
-    // Owner, user 1000, group, mask and others, in the kernel's bytes.
+    // The ACL has entries for owner, user 1000, group, mask and others, in the kernel's format.
     std::string acl("\2\0\0\0", 4);
     for (char tag : {'\x01', '\x02', '\x04', '\x10', '\x20'}) {
       acl += {tag, '\0', random_.chance(70) ? '\7' : '\0', '\0'};
@@ -247,7 +249,8 @@ class RandomChanges {
   Vfs& vfs_;
   SimRandom random_;
   std::vector<HeldInode> directories_, files_;
-  const size_t tops_;  // of directories_, which stay accessible
+  const size_t tops_;
+  // The first `tops_` of directories_ keep their permissions, and so stay accessible.
 };
 
 }  // namespace dfs

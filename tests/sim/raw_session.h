@@ -75,7 +75,7 @@ class RawSession {
     return BlockId(about(kj::mv(request), ino).getRows()[0].getBlock());
   }
 
-  // At the head of the block's chain, in the name of `session`.
+  // The following block calls go to the head of the block's chain, in the name of `session`.
   View view() { return fromWire(ask(server.viewRequest()).getView()); }
   schema::StorageDaemon::Client head(BlockId block) {
     if (view_.chain(block.chain()) == nullptr) view_ = view();
@@ -122,7 +122,7 @@ class RawSession {
   bool takesOrdered = false;
   uint32_t uid = 0;
   uint64_t lastSequence = 0;
-  std::set<InodeId> askedAbout;  // by stillUsed
+  std::set<InodeId> askedAbout;  // The inodes that Callback.stillUsed has asked about.
   schema::NameServer::Client nameServer = nullptr;
   schema::Session::Client server = nullptr;
 

@@ -1,5 +1,5 @@
 #pragma once
-// A history with a restricted client. Client 0 has all rights, and client 1 is restricted.
+// A fixture with a restricted client. Client 0 has all rights, and client 1 is restricted.
 // A RawSession with the key of client 1 stands for any program that this machine might run.
 
 #include "common/posix/file_time.h"
@@ -13,7 +13,7 @@ using What = schema::Command::Do::Builder;
 inline const std::string kNoBlockText = nameOf(Errno::NO_BLOCK).cStr();
 
 struct Restricted : SecureHistory {
-  // /in is the subtree; /out/secret lies outside.
+  // /in is the subtree to which tests restrict the client; /out/secret lies outside it.
   explicit Restricted(uint32_t members = 1) : SecureHistory(members) {
     KJ_REQUIRE(get(vfs(0).past().keep(kRootInode, {7, 0}, {})).ok());
     in = mkdir(kRootInode, "in");

@@ -1,5 +1,6 @@
 #pragma once
-// A history of a cluster with real TLS: its administrator's commands, and machines that join.
+// A fixture for a cluster with real TLS. It runs the administrator's commands, and lets machines
+// join.
 
 #include "common/cluster/enrollment.h"
 #include "common/net/trust.h"
@@ -22,7 +23,7 @@ struct SecureHistory : History {
                  .nameservers = members,
                  .security = mode},
                 begun) {
-    if (begun) pass(3'000);  // until the servers are listed
+    if (begun) pass(3'000);  // Wait until the cluster lists the servers as its machines.
   }
   SecureHistory(const SimShape& shape, uint64_t seed, bool begun = true) : History(shape, begun, seed) {
     if (begun) pass(3'000);
@@ -107,7 +108,8 @@ struct SecureHistory : History {
       request.setForce(force);
       return request;
     };
-    for (int tries = 0; tries < 3; ++tries) {  // as the command does after a handover or a rotation
+    for (int tries = 0; tries < 3; ++tries) {
+      // Retry, as `dfs machine revoke` does after a leader change or a key rotation.
       kj::Maybe<capnp::Response<Security::RevokeResults>> answer;
       kj::runCatchingExceptions([&]() { answer = administer(make); });
       KJ_IF_MAYBE(got, answer) {

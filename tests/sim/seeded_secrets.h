@@ -1,9 +1,11 @@
 #pragma once
-// Makes keys, tokens and cluster ids depend on the seed, so that a secure history repeats like any other. The simulator's programs
-// replace gnutls_rnd(), which is the source of all secrets. While no SeededSecrets exists, it returns the system's random bytes.
+// Makes keys, tokens and cluster ids depend on the seed, so that a run of a secure cluster is as
+// repeatable as any other. The simulator's programs replace gnutls_rnd(), which is the source of
+// all secrets. While no SeededSecrets exists, the replacement returns the system's random bytes.
 //
 // Thread: the simulator's. Owner: SimCluster.
-// Invariant: objects that exist together share the sequence of the first, so two clusters never get the same id.
+// Invariant: objects that exist at the same time share the first one's generator, so two clusters
+// never get the same id.
 
 #include "tests/sim/world/sim_random.h"
 

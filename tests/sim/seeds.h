@@ -1,6 +1,9 @@
 #pragma once
-// Runs a test for many seeds. DFS_SIM_SEEDS: how many; DFS_SIM_SEED: this one alone, with its
-// journal; DFS_SIM_FIRST: where to begin (1); DFS_SIM_NAMESERVERS: so many in every run.
+// Runs a test for many seeds. These environment variables control it:
+//   - DFS_SIM_SEEDS is the number of seeds.
+//   - DFS_SIM_SEED runs this seed alone, and prints its journal.
+//   - DFS_SIM_FIRST is the first seed (1 by default).
+//   - DFS_SIM_NAMESERVERS is the number of name servers in every run.
 
 #include "tests/sim/run.h"
 
@@ -20,7 +23,7 @@ inline uint64_t fromEnvironment(const char* name, uint64_t otherwise) {
 }
 
 inline void quietLog() {
-  // What servers and clients say amid faults is expected, and there is much of it.
+  // Servers and clients log many messages during faults, and these are expected.
   bool loud = getenv("DFS_SIM_LOUD") != nullptr;
   kj::_::Debug::setLogLevel(loud ? kj::LogSeverity::INFO : kj::LogSeverity::FATAL);
 }

@@ -1,5 +1,5 @@
 #pragma once
-// What the seeded runs of a root-squash machine share (A22).
+// Shared code of the seeded runs with a root-squash machine (A22).
 
 #include "tests/sim/run.h"
 #include "tests/sim/secure_history.h"

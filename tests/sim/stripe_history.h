@@ -1,5 +1,6 @@
 #pragma once
-// A history about cold data: one file of a few blocks, whose contents the fixture knows.
+// A fixture for tests of cold data. It has one file of a few blocks, and knows that file's
+// contents.
 
 #include "fuse-client/vfs/past.h"
 #include "fuse-client/vfs/policies.h"
@@ -48,7 +49,8 @@ struct StripeHistory : History {
   }
   Errno overwrite(uint64_t offset, size_t bytes) { return get<Errno>(overwriting(offset, bytes)); }
 
-  Task<std::string> reading(uint64_t offset, uint64_t end) {  // or the name of the error
+  Task<std::string> reading(uint64_t offset, uint64_t end) {
+    // Returns the bytes that client 1 reads, or the name of the error.
     auto opened = co_await vfs(1).open(file, O_RDONLY, {});
     std::string text;
     for (; offset < end && text != "io"; offset += kReadBytesMax) {
@@ -68,7 +70,7 @@ struct StripeHistory : History {
         get(vfs(1).policies().set(kRootInode, StoragePolicy(), std::nullopt, {}, ColdChange{rule}));
     KJ_REQUIRE(err == Errno::OK, nameOf(err));
   }
-  void makeCold(ErasureCode code) {  // and nothing else afterwards
+  void makeCold(ErasureCode code) {  // Converts the file, and lets no further block become cold.
     setRule({code, 0});
     KJ_REQUIRE(eventually([this]() { return oracle().coldBlocks() == blocksOf(file).size(); }),
                oracle().coldBlocks());
@@ -94,7 +96,8 @@ struct StripeHistory : History {
   // These are about the file's first block.
   BlockId block() { return blocksOf(file).at(0).block; }
   std::vector<uint32_t> chainStores() { return storesWith(block()); }
-  std::vector<uint32_t> otherHolders() {  // of fragments
+  std::vector<uint32_t> otherHolders() {
+    // Returns the stores outside the chain that hold fragments.
     std::vector<uint32_t> stores;
     auto seen = oracle();
     for (const auto& one : seen.blocks().at(block()).fragments) {
@@ -109,7 +112,8 @@ struct StripeHistory : History {
     for (uint32_t i = 0; i < stores(); ++i) bytes += diskOf(i).usedBytes("/segments/");
     return bytes;
   }
-  void destroy(const std::vector<uint32_t>& lost) {  // and the administrator removes them
+  void destroy(const std::vector<uint32_t>& lost) {
+    // Destroys the stores' disks, and removes the stores as an administrator would.
     for (auto i : lost) loseDisk(i);
     pass(5000);
     for (auto i : lost)
@@ -120,7 +124,8 @@ struct StripeHistory : History {
   }
 
   InodeId file;
-  std::string expected, attempted;  // the latter with the last write, even if that has failed
+  std::string expected, attempted;
+  // The file's contents. `attempted` includes the last write even if that write has failed.
 };
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// Names, modes, link counts, contents and extended attributes of a whole tree, as one text.
+// Summarizes the names, modes, link counts, contents and extended attributes of a whole tree in one
+// string.
 //
 // Thread: the simulator's.
 

@@ -1,5 +1,6 @@
 #pragma once
-// A name server's tree, read from its store: no lease is recalled and no permission checked.
+// Lists a name server's tree directly from its metadata, without recalling leases or checking
+// permissions.
 //
 // Thread: the simulator's.
 
@@ -16,12 +17,15 @@ struct ListedInode {
   std::map<std::string, std::string> xattrs;
 
   bool isDirectory() const { return attr.kind == schema::Kind::DIRECTORY; }
-  std::string text() const;  // without its number, and without times that no program has chosen
+  std::string text() const;
+  // Omits the inode number, and all times except an mtime that a program has set.
 };
-using TreeListing = std::map<std::string, ListedInode>;  // by path: "" for the top, then "/a/b"
+using TreeListing = std::map<std::string, ListedInode>;
+// Keyed by path, such as "/a/b". The top is "".
 
-ListedInode listInode(Queries& queries, InodeId ino);  // REQUIRES: it exists
+ListedInode listInode(Queries& queries, InodeId ino);  // REQUIRES: the inode exists.
 TreeListing listTree(Queries& queries, InodeId top = kRootInode);
-std::string firstDifference(const TreeListing& found, const TreeListing& expected);  // empty: none
+std::string firstDifference(const TreeListing& found, const TreeListing& expected);
+// Returns "" if the listings are equal.
 
 }  // namespace dfs

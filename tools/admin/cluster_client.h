@@ -22,32 +22,35 @@
 
 namespace dfs {
 
-void refuseClosedSockets(const std::vector<std::string>& nameservers);  // throws (denied)
+void refuseClosedSockets(const std::vector<std::string>& nameservers);
+// Throws with kExitDenied if all addresses are Unix sockets that this user may not open.
 
-std::set<NodeId> storesInUse(const View& view);  // the members of its chains and stripes
+std::set<NodeId> storesInUse(const View& view);  // Returns the members of all chains and stripes.
 
-inline constexpr uint64_t kAnswerMs = 30'000;  // how long a command waits for one answer
-inline constexpr uint64_t kGlanceMs =
-    5'000;  // how long it takes to say that nobody answers, if a person wants no more than to see
+inline constexpr uint64_t kAnswerMs = 30'000;  // How long a command waits for one reply.
+inline constexpr uint64_t kGlanceMs = 5'000;
+// The timeout of commands that only show status, so that they soon report that nobody answers.
 
 class ClusterClient {
-  // A connection to the leading name server of a cluster, for one command. Without a leader it is one to any member, which answers
-  // status() and nothing else.
+  // A connection to the leading name server of a cluster, for one command. If there is no leader,
+  // it connects to any member, which answers status() and nothing else.
  public:
   explicit ClusterClient(const Where& where, uint64_t wholeMs = 0);
-  // Throws DISCONNECTED (exit code 6) if it cannot be reached, or else the first question does. `wholeMs`: for all that this client
-  // does; 0: no such limit.
+  // If the cluster cannot be reached, the constructor or else the first request throws DISCONNECTED
+  // (exit code 6). `wholeMs` limits the total time of all that this client does. Zero means that
+  // there is no such limit.
   ClusterClient(const std::vector<std::string>& nameservers, kj::AsyncIoContext& io);
-  // On the thread's existing event loop, which outlives it.
+  // Uses the thread's existing event loop, which must outlive the client.
   ~ClusterClient() noexcept(false);
   KJ_DISALLOW_COPY(ClusterClient);
 
-  void reconnect();  // after the leader has changed; throws as the constructor does
+  void reconnect();  // Call it after the leader has changed. Throws as the constructor does.
   void acrossFailovers(kj::FunctionParam<void()> questions);
-  // Starts them again, a few times, if the leader changes meanwhile. So they must change nothing.
+  // Runs `questions`, and repeats them a few times if the leader changes meanwhile. So they must
+  // not change anything.
   schema::Admin::Client& admin();
   schema::Group::Client group();
-  std::string statusJson();  // Admin.status; asked again if the leader changes meanwhile
+  std::string statusJson();  // Calls Admin.status, again if the leader changes meanwhile.
   status::Cluster status() { return status::parse<status::Cluster>(statusJson()); }
   kj::WaitScope& scope();
   Env& env();
@@ -60,7 +63,7 @@ class ClusterClient {
     return await(kj::Promise<capnp::Response<T>>(kj::mv(answer)));
   }
   template <typename T> T await(kj::Promise<T> answer) {
-    // Throws DISCONNECTED when none comes in kAnswerMs, or the whole time is over.
+    // Throws DISCONNECTED if no reply arrives within kAnswerMs, or if `wholeMs` has passed.
     return answer.exclusiveJoin(late().then([]() -> T { KJ_UNREACHABLE; })).wait(scope());
   }
 

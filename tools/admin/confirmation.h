@@ -7,13 +7,17 @@
 
 namespace dfs {
 
-bool isOnTerminal();                        // standard input and output
-bool isTypedOnTerminal();                   // and it is a job of its own, not a step of a script
-void confirm(const std::string& question);  // throws (failed) unless the answer is yes
+bool isOnTerminal();  // Returns whether standard input and output are both terminals.
+bool isTypedOnTerminal();
+// Returns whether isOnTerminal() holds and the command is a foreground job of its own, not a step
+// of a script.
+
+void confirm(const std::string& question);  // Throws with kExitFailed unless the answer is yes.
 
 inline constexpr const char* kPlanOnly = "nothing was changed: repeat the command with --yes";
 
 void sayPlanOnly(bool isJson = false);
-// After a plan: on standard error, where logs show it, and on standard output unless that has JSON.
+// Prints kPlanOnly after a plan. It goes to standard error, where logs show it, and also to
+// standard output, unless that carries JSON or has the same destination.
 
 }  // namespace dfs

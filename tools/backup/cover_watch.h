@@ -1,5 +1,6 @@
 #pragma once
-// Tells whether a child's path has led to the mount that covers it all along (E10).
+// Tells whether, in a child's mount namespace, a path has led to the snapshot mount that covers it
+// for the whole run (E10).
 //
 // That mount sits on a directory of the live file system. The kernel detaches it when a lookup of
 // the path fails or finds another directory, and a rename on this machine moves it away. Either way
@@ -14,17 +15,20 @@ namespace dfs {
 
 class CoverWatch {
  public:
-  CoverWatch(const MountLine& cover, std::string covered);  // before the child is started
+  CoverWatch(const MountLine& cover, std::string covered);  // Construct it before the child starts.
   KJ_DISALLOW_COPY(CoverWatch);
 
   void begin(ChildNamespace child) { child_ = kj::mv(child); }
 
   bool isIntact() const;
-  // A local rename that was undone is missed only where inotify refuses to watch the directory.
-  Task<void> broken(Clock& clock) const;  // resolves soon after isIntact() has become false
+  // Returns whether the mount still covers the path. A local rename that was undone goes unnoticed
+  // only if inotify has refused to watch the directory.
+  Task<void> broken(Clock& clock) const;  // Resolves soon after isIntact() has become false.
 
   bool isReachable() const;
-  // False also if the live mount is dead, or hidden by another. It blocks for lookups in that mount.
+  // Looks the path up in the child's namespace, and returns whether it leads to the covering mount.
+  // It does not if the live mount is dead, or hidden by another mount. Blocks on lookups in the
+  // live mount.
 
  private:
   const MountLine cover_;

@@ -1,10 +1,10 @@
 #pragma once
 // Gives a mount the same device number in every run (E10). restic stores that number with each
-// file, so under a new one it stores all directories again.
+// file, so a new number makes it store all directories again.
 //
-// Linux gives a new FUSE mount the lowest free number. Unattached, empty tmpfs instances therefore
-// occupy all below the wanted one for a moment. The wanted ones are too high to be taken otherwise.
-// This is best effort: it needs root, and another mount may come first.
+// Linux gives a new FUSE mount the lowest free number. So unattached, empty tmpfs instances briefly
+// occupy all numbers below the wanted one. The wanted numbers are too high to be in use otherwise.
+// This is best effort: it needs root, and another mount may take the number first.
 //
 // Thread: any.
 
@@ -18,8 +18,9 @@
 namespace dfs {
 
 uint32_t deviceMinorFor(InodeId directory, const std::string& jobName);
-// Most pairs of jobs get different ones, so they can run at the same time.
+// Most pairs of jobs get different numbers, so they can run at the same time.
 
-std::vector<kj::AutoCloseFd> occupyDevicesBelow(uint32_t deviceMinor);  // while these are open
+std::vector<kj::AutoCloseFd> occupyDevicesBelow(uint32_t deviceMinor);
+// The numbers stay occupied while the returned descriptors are open.
 
 }  // namespace dfs

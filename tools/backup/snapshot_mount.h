@@ -13,8 +13,8 @@ namespace dfs {
 
 struct SnapshotPlace {
   std::vector<std::string> nameservers;
-  std::string directory;  // from the cluster's root, without symbolic links
-  InodeId ino;            // of that directory
+  std::string directory;  // The path from the cluster's root, without symbolic links.
+  InodeId ino;            // The inode of `directory`.
   std::string snapshot;
 };
 
@@ -23,10 +23,12 @@ class SnapshotMount {
   explicit SnapshotMount(Env& env) : env_(env) {}
   KJ_DISALLOW_COPY(SnapshotMount);
 
-  Task<void> start(SnapshotPlace place, uint32_t deviceMinor);  // that number if possible
-  const MountLine& line() const { return line_; }  // once it has started
+  Task<void> start(SnapshotPlace place, uint32_t deviceMinor);
+  // Mounts the snapshot, with that minor device number if possible.
+
+  const MountLine& line() const { return line_; }  // It is valid after start().
   bool isRunning() { return process_ && !process_->exitCode(); }
-  Task<void> stop();  // also after a failed start
+  Task<void> stop();  // Call it even if start() has failed.
 
  private:
   Env& env_;

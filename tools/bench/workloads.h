@@ -2,7 +2,8 @@
 // The workloads of `dfs bench`: one process, ordinary system calls, on any file system.
 //
 // Thread: main's; everything here blocks. Errors: those of common/program/command_failure.h.
-// Invariant: what it creates lies in one new directory, which is removed again, also after an error or SIGINT.
+// Invariant: all files are created in one new directory, which is removed at the end, even after an
+// error or SIGINT.
 
 #include <functional>
 #include <string>
@@ -11,7 +12,7 @@ namespace dfs {
 
 struct BenchOptions {
   std::string directory;
-  double seconds = 4;  // after which a workload starts no further operation
+  double seconds = 4;  // After this time, a workload starts no further operation.
 };
 
 struct BenchResult {

@@ -10,12 +10,16 @@
 
 namespace dfs::csi {
 
-// Both are empty if it is supported.
+// Both return an empty string if the capabilities are supported.
 std::string whyUnsupported(const v1::VolumeCapability& capability);
 std::string whyUnsupported(const google::protobuf::RepeatedPtrField<v1::VolumeCapability>& all);
 
-std::string mountOptionsOf(const v1::VolumeCapability& capability);  // for dfs-mount --option
-std::optional<uint32_t> mountGroupOf(const v1::VolumeCapability& capability);  // the pod's fsGroup
+std::string mountOptionsOf(const v1::VolumeCapability& capability);
+// Returns the value for dfs-mount's --option.
+
+std::optional<uint32_t> mountGroupOf(const v1::VolumeCapability& capability);
+// Returns the pod's fsGroup, if it has one.
+
 bool isReadOnly(const v1::VolumeCapability& capability);
 
 }  // namespace dfs::csi

@@ -13,9 +13,12 @@ namespace dfs::csi {
 class Controller {
  public:
   Controller(Env& env, const VfsOptions& client, std::string directory, Methods& methods);
-  // Adds its methods. They are UNAVAILABLE when the cluster is silent for client.softTimeoutMs.
+  // Registers the service's methods in `methods`. They fail with UNAVAILABLE if the cluster does
+  // not answer for client.softTimeoutMs.
 
-  Task<void> run();  // the background work; ends only by throwing, if the cluster refuses a session
+  Task<void> run();
+  // Runs the background work. It ends only by throwing, if the cluster refuses a session.
+
   kj::Promise<void> detach() { return vfs_->detach(); }
 
  private:
@@ -32,7 +35,9 @@ class Controller {
   Task<void> deleteSnapshot(const v1::DeleteSnapshotRequest&, v1::Empty&);
   Task<void> listSnapshots(const v1::ListSnapshotsRequest&, v1::ListSnapshotsResponse&);
 
-  Task<uint64_t> provision(const v1::CreateVolumeRequest& request, VolumeSpec spec);  // its size
+  Task<uint64_t> provision(const v1::CreateVolumeRequest& request, VolumeSpec spec);
+  // Creates the volume, and returns its size in bytes.
+
   Task<std::map<std::string, SnapshotInfo>> snapshotsById();
 
   kj::Own<Vfs> vfs_;
@@ -40,7 +45,7 @@ class Controller {
   VolumeDirectory directory_;
   Sweeper sweeper_;
   Volumes volumes_;
-  OperationLocks locks_;  // on "volume ID" and "snapshot ID"
+  OperationLocks locks_;  // The keys are "volume ID" and "snapshot ID".
 };
 
 }  // namespace dfs::csi

@@ -20,6 +20,7 @@ class GrpcServer {
 };
 
 kj::Own<GrpcServer> serveGrpc(const Methods& methods, const std::vector<std::string>& sockets);
-// Replaces sockets that nobody listens on. Throws if one is in use or cannot be created.
+// Replaces stale sockets, on which no process listens. Throws if a socket is in use or cannot be
+// created.
 
 }  // namespace dfs::csi

@@ -1,6 +1,6 @@
 #pragma once
-// What the driver says about itself: CSI's Identity service, and the kubelet's Registration service,
-// for which other drivers need a sidecar.
+// What the driver says about itself: CSI's Identity service, and the kubelet's Registration
+// service, for which other drivers need a sidecar.
 //
 // Thread: the loop's. Owner: main().
 
@@ -12,15 +12,19 @@ namespace dfs::csi {
 
 class Identity {
  public:
-  Identity(std::string name, std::string socket, Methods& methods);  // adds its methods
+  Identity(std::string name, std::string socket, Methods& methods);
+  // Registers the methods of both services in `methods`.
 
   kj::Promise<void> rejected() { return kj::mv(rejected_.promise); }
-  // Throws when the kubelet refuses the driver, which should then restart. Call it once.
+  // The promise is rejected when the kubelet refuses the driver, which should then restart. Call
+  // this only once.
 
  private:
   void getInfo(const v1::Empty&, v1::GetPluginInfoResponse&);
   void getCapabilities(const v1::Empty&, v1::GetPluginCapabilitiesResponse&);
-  void probe(const v1::Empty&, v1::Empty&) {}  // also while servers are down: no restart would help
+  void probe(const v1::Empty&, v1::Empty&) {}
+  // Succeeds even while the servers are down, because restarting the driver would not help.
+
   void getRegistration(const v1::Empty&, pluginregistration::PluginInfo&);
   void registered(const pluginregistration::RegistrationStatus&, v1::Empty&);
 

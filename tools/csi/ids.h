@@ -1,6 +1,7 @@
 #pragma once
-// The ids of volumes and snapshots. They follow from the names that Kubernetes chooses, which makes
-// creation idempotent, and they are safe as file names. Kubernetes stores them: never change this.
+// The ids of volumes and snapshots. They are derived from the names that Kubernetes chooses, which
+// makes creation idempotent, and they are safe as file names. Kubernetes stores the ids, so the
+// derivation must never change.
 //
 // Thread: any.
 
@@ -24,7 +25,8 @@ inline bool isId(std::string_view text) {
 }
 
 inline std::string idOfName(const std::string& name) {
-  // The name itself if it is plain, else "_" and its hash.
+  // Returns the name itself if it is a valid id that does not begin with "_", or else "_" and the
+  // name's hash.
   if (isId(name) && name[0] != '_') return name;
   return kj::str("_", kj::encodeHex(asBytes(sha256(name)))).cStr();
 }

@@ -21,8 +21,8 @@ class Methods {
   template <typename Service, typename Result, typename Request, typename Response>
   void add(const std::string& path, Service& service,
            Result (Service::*handler)(const Request&, Response&)) {
-    // path: "/PACKAGE.SERVICE/METHOD". The handler returns void, a promise or a task, and both
-    // messages live until that has ended. The service outlives all calls.
+    // `path` has the form "/PACKAGE.SERVICE/METHOD". The handler returns void, a promise or a task,
+    // and both messages live until it has completed. The service must outlive all calls.
     handlers_[path] = [&service, handler](const std::string& bytes) {
       auto request = kj::heap<Request>();
       auto response = kj::heap<Response>();

@@ -14,7 +14,8 @@ namespace dfs::csi {
 
 class Node {
  public:
-  Node(std::string id, MountSettings settings, Methods& methods);  // adds its methods
+  Node(std::string id, MountSettings settings, Methods& methods);
+  // Registers the service's methods in `methods`.
 
  private:
   void getCapabilities(const v1::Empty&, v1::NodeGetCapabilitiesResponse&);
@@ -29,11 +30,12 @@ class Node {
 
   const std::string id_;
   const VolumeMounts mounts_;
-  OperationLocks locks_;  // on paths
-  // Separate, so that calls that wait for servers cannot delay those that need none.
+  OperationLocks locks_;  // The keys are paths.
+
+  // The pools are separate, so that calls that wait for servers cannot delay those that need none.
   WorkerPool staging_{8, "staging"};
   WorkerPool binding_{4, "binding"};
-  WorkerPool sharing_{8, "sharing"};  // binding with an fsGroup
+  WorkerPool sharing_{8, "sharing"};  // For bind mounts that first apply an fsGroup.
   WorkerPool statistics_{2, "statistics"};
 };
 

@@ -19,7 +19,8 @@ class Sweeper {
   void wake();
 
   [[nodiscard]] auto protect(const std::string& name) {
-    // The new volume and the snapshot with this temporary name stay while the result lives.
+    // While the result lives, the sweeper spares the new volume and the snapshot with this
+    // temporary name.
     return kj::defer([this, entry = protected_.insert(name).first]() {
       protected_.erase(entry);
       wake();

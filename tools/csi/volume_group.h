@@ -11,9 +11,10 @@
 namespace dfs::csi {
 
 void shareWithGroup(const std::string& root, gid_t group);
-// Unless `root` is so already, gives the tree to the group, lets that read and write, and makes
-// directories set-group-id. The root comes last, so a repeated call finishes an interrupted one.
-// Pods may change the tree meanwhile: no symbolic link is followed. Leaves out immutable files, and
-// what is nested more than 512 levels deep.
+// Gives the tree to the group, lets the group read and write, and makes directories set-group-id.
+// Does nothing if `root` already has this group and these permissions. `root` is changed last, so a
+// repeated call finishes an interrupted one.
+// Follows no symbolic link, because pods may change the tree meanwhile. Skips immutable files, and
+// entries that are nested more than 512 levels deep.
 
 }  // namespace dfs::csi

@@ -16,9 +16,11 @@
 namespace dfs::csi {
 
 struct MountSettings {
-  std::vector<std::string> command;  // takes the arguments of dfs-mount; the first word is a path
+  std::vector<std::string> command;
+  // A command that takes the arguments of dfs-mount. Its first word is a path.
+
   std::vector<std::string> nameservers;
-  std::string directory;  // of the volumes, in the cluster
+  std::string directory;  // The directory of the cluster that holds the volumes.
   uint64_t timeoutMs = 0;
 };
 
@@ -27,28 +29,37 @@ class VolumeMounts {
   explicit VolumeMounts(MountSettings settings) : settings_(std::move(settings)) {}
 
   void stage(const std::string& id, const std::string& path, const std::string& options) const;
-  // Replaces a mount whose process has died. NOT_FOUND, ALREADY_EXISTS, UNAVAILABLE.
+  // Mounts the volume, replacing a mount whose process has died. Fails with NOT_FOUND if there is
+  // no such volume, ALREADY_EXISTS if something else is mounted at `path`, or UNAVAILABLE.
   void unstage(const std::string& id, const std::string& path) const;
-  // UNAVAILABLE: its writes are not flushed yet, so it stays mounted. DATA_LOSS: it is unmounted,
-  // but some could not be saved.
+  // Fails with UNAVAILABLE if the volume's writes are not flushed yet, and then leaves it mounted.
+  // Fails with DATA_LOSS if it has unmounted the volume, but some writes could not be saved.
   void share(const std::string& id, const std::string& staging, uint32_t group) const;
-  // As shareWithGroup(). Leaves read-only mounts and static volumes as they are. UNAVAILABLE.
+  // Applies shareWithGroup(), except to read-only mounts and static volumes. May fail with
+  // UNAVAILABLE.
 
   // These three need no server.
-  bool isServing(const std::string& id, const std::string& path) const;  // mounted there, and alive
+  bool isServing(const std::string& id, const std::string& path) const;
+  // Returns whether the volume is mounted at `path`, and the mount's process is alive.
+
   void publish(const std::string& id, const std::string& staging, const std::string& path,
                bool readOnly) const;
-  // ALREADY_EXISTS: something else is mounted there, or the volume with the other `readOnly`.
-  void unpublish(const std::string& id, const std::string& path) const;  // removes the directory
+  // Fails with ALREADY_EXISTS if something else is mounted at `path`, or if the volume is mounted
+  // there with another value of `readOnly`.
+  void unpublish(const std::string& id, const std::string& path) const;
+  // Unmounts the volume, and removes the directory `path`.
 
   std::optional<struct statvfs> usage(const std::string& id, const std::string& path) const;
-  // None: its process has died. Waits for as long as the servers are down. NOT_FOUND.
+  // Returns null if the mount's process has died. Blocks for as long as the servers are down. Fails
+  // with NOT_FOUND if the volume is not mounted at `path`.
 
  private:
-  std::string directoryOf(const std::string& id) const;  // in the cluster; empty: a malformed id
+  std::string directoryOf(const std::string& id) const;
+  // Returns the volume's path in the cluster, or "" if the id is malformed.
+
   bool isMounted(const std::string& id, const std::string& path) const;
   bool prepareMountPoint(const std::string& id, const std::string& path) const;
-  // False: the volume is mounted there and works.
+  // Returns false if the volume is already mounted at `path` and works.
   void unmount(const std::string& id, const std::string& path) const;
 
   const MountSettings settings_;

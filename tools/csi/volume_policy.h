@@ -1,5 +1,6 @@
 #pragma once
-// The storage policy that a StorageClass asks for with its parameters `replicas`, `class`, `cold` and `after`.
+// The storage policy that a Kubernetes StorageClass requests with its parameters `replicas`,
+// `class`, `cold` and `after`.
 //
 // Thread: the loop's. Tree and Vfs outlive the promise. Errors: as in status.h.
 
@@ -10,7 +11,8 @@
 namespace dfs::csi {
 
 struct PolicyRequest {
-  // What is omitted comes from the enclosing policy. With none, a volume has none of its own.
+  // Omitted values come from the enclosing policy. If all are omitted, the volume gets no policy of
+  // its own.
   std::optional<uint8_t> replicas;
   std::optional<StorageClass> storageClass;
   ColdOptions cold;
@@ -22,12 +24,14 @@ struct PolicyRequest {
 };
 
 bool applyPolicyParameter(const std::string& key, const std::string& value, PolicyRequest& to);
-// False: the key is another. INVALID_ARGUMENT.
+// Returns false if `key` is not a policy parameter. Fails with INVALID_ARGUMENT for a bad value.
 
 Task<void> applyPolicy(Tree& tree, InodeId directory, PolicyRequest request);
-// RESOURCE_EXHAUSTED: the stores cannot meet it.
-Task<bool> hasPolicy(Vfs& vfs, InodeId directory, PolicyRequest request);  // as from applyPolicy()
+// Fails with RESOURCE_EXHAUSTED if the stores cannot meet the policy.
+Task<bool> hasPolicy(Vfs& vfs, InodeId directory, PolicyRequest request);
+// Returns whether the directory's policy is what applyPolicy() would leave for this request.
+
 Task<uint64_t> bytesFreeFor(Vfs& vfs, InodeId parent, PolicyRequest request);
-// For a new volume in that directory. 0 if the stores cannot meet it.
+// Returns the space for a new volume in `parent`, or 0 if the stores cannot meet the policy.
 
 }  // namespace dfs::csi

@@ -9,11 +9,13 @@
 namespace dfs::csi {
 
 VolumeSpec specOf(const v1::CreateVolumeRequest& request);
-// Checks all of it. Leaves out the size, fromSnapshot and fromVolume, which depend on the cluster.
+// Validates the whole request. Leaves the size, fromSnapshot and fromVolume unset, because they
+// depend on the cluster.
 
 void checkRange(const v1::CapacityRange& range);
 bool isInRange(uint64_t bytes, const v1::CapacityRange& range);
 uint64_t sizeFor(const v1::CapacityRange& range, uint64_t sourceBytes);
-// Exactly what is required, or else a default. OUT_OF_RANGE: that is less than the source.
+// Returns the required size, or a default within the range if none is required. Fails with
+// OUT_OF_RANGE if the result would be less than `sourceBytes`.
 
 }  // namespace dfs::csi

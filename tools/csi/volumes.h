@@ -1,7 +1,8 @@
 #pragma once
 // Volumes: directories whose size is their quota. README.md says what a crash leaves at each step.
 //
-// Thread: the loop's. Owner: Controller, which keeps conflicting calls apart. Errors: as in status.h.
+// Thread: the loop's. Owner: Controller, which keeps conflicting calls apart.
+// Errors: as in status.h.
 // Invariants:
 //   1. A volume gets its name only when its contents and its quota are durable.
 //      It has its storage policy before any contents.
@@ -15,14 +16,19 @@ namespace dfs::csi {
 struct Volume {
   HeldInode root;
   Usage limit;
-  std::string source;  // as in VolumeSpec
+  std::string source;  // See VolumeSpec::source.
 };
 
 struct VolumeSpec {
   std::string id;
   Usage limit;
-  uint32_t mode = 0777, uid = 0, gid = 0;  // of the root; a copy has those of its source
-  std::string source;  // stored, to recognize a repeat: "nothing", "snapshot ID" or "volume ID"
+  uint32_t mode = 0777, uid = 0, gid = 0;
+  // These apply to the volume's root. A copy gets those of its source instead.
+
+  std::string source;
+  // "nothing", "snapshot ID" or "volume ID". It is stored with the volume, so that a repeated
+  // request can be recognized.
+
   std::optional<SnapshotInfo> fromSnapshot;
   std::optional<HeldInode> fromVolume;
   PolicyRequest policy;
@@ -35,10 +41,11 @@ class Volumes {
 
   // `id` may be any text.
   Task<std::optional<Volume>> find(std::string id);
-  Task<Volume> get(std::string id);   // NOT_FOUND
-  Task<void> remove(std::string id);  // if it exists; its files go in the background
+  Task<Volume> get(std::string id);  // Fails with NOT_FOUND if there is no such volume.
+  Task<void> remove(std::string id);
+  // Does nothing if there is no such volume. The files are deleted in the background.
 
-  Task<void> create(VolumeSpec spec);  // ALREADY_EXISTS
+  Task<void> create(VolumeSpec spec);  // Fails with ALREADY_EXISTS if the name is taken.
   Task<void> setLimit(HeldInode root, Usage limit);
   Task<SnapshotInfo> takeSnapshot(HeldInode root, std::string name);
 

@@ -7,11 +7,13 @@
 
 namespace dfs {
 
-// Whether a daemon could listen there now. Closed connections and reservations do not count.
+// Returns whether a daemon could listen on the port now. Closed connections and reservations do not
+// count as a use of the port.
 bool canListenOn(uint16_t port);
 
-// While the returned socket is open, nobody else can reserve the port, but a daemon can listen on
-// it. So clusters that start at the same time get different ports. Null if the port is in use.
+// While the returned socket is open, no other process can reserve the port, but a daemon can listen
+// on it. So clusters that start at the same time get different ports. Returns null if the port is
+// in use.
 kj::AutoCloseFd reservePort(uint16_t port);
 
 }  // namespace dfs

@@ -1,8 +1,8 @@
 #pragma once
-// Work that asks a mount, done by a process of its own: whoever asks one that is stopped, or whose servers are away, waits, and may not
-// even die until it answers.
+// Forks a child process for work that accesses a mount. If the mount is stopped, or its servers are
+// unreachable, the access blocks, and the process may not even be killable until the mount answers.
 //
-// Thread: main's. Owner: whoever wants the result; if that goes first the work is given up.
+// Thread: main's. Owner: the caller that wants the result. Destroying the object abandons the work.
 
 #include <kj/common.h>
 #include <kj/io.h>
@@ -20,10 +20,11 @@ class Aside {
   KJ_DISALLOW_COPY(Aside);
 
   kj::Maybe<std::string> within(uint64_t ms);
-  // What the work has returned; null: it is not done yet, and may be asked for again.
+  // Waits up to `ms` for the result of the work. Returns null if the work has not finished;
+  // within() may then be called again.
 
  private:
-  pid_t pid_ = 0;  // 0: it has ended
+  pid_t pid_ = 0;  // Zero once the child has ended.
   kj::AutoCloseFd result_;
   std::string got_;
 };

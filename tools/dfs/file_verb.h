@@ -1,6 +1,6 @@
 #pragma once
-// The frame of the verbs whose work tools/files does: their options, and running one, directly or
-// through a deputy.
+// The shared code of the commands that tools/files implements. It defines their options, and runs a
+// command either directly or through a helper process of the mount (a deputy).
 //
 // Thread: main's. Owner: the command line. Errors: thrown as failCommand() does.
 
@@ -10,7 +10,8 @@
 
 namespace dfs {
 
-enum class Effect { READS, COPIES, CHANGES };  // COPIES: only the target changes, if there is one
+enum class Effect { READS, COPIES, CHANGES };
+// With COPIES, only the target changes, if the command has one.
 
 struct FileVerb : FileOptions {
   CLI::App* line = nullptr;
@@ -19,9 +20,12 @@ struct FileVerb : FileOptions {
   bool lastIsTarget = false;
   std::vector<std::string> paths;
   std::string directory, to, beforeText, modeText, minAgeText;
-  std::function<void()> prepare;  // converts the arguments of this verb alone; throws (usage)
+  std::function<void()> prepare;
+  // Converts the arguments that only this command has. Throws with kExitUsage.
 
-  const char* questionIfUnsafe = nullptr;  // is asked if a dry run ends with kExitUnsafe
+  const char* questionIfUnsafe = nullptr;
+  // If it is set, a dry run comes first. The user is asked this question if that run ends with
+  // kExitUnsafe or kExitPartial.
 
   void flag(const char* names, bool& value, const char* help) {
     line->add_flag(names, value, help);

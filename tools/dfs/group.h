@@ -21,10 +21,12 @@ template <typename Request> kj::Promise<GroupReport> sendToGroup(Request request
 
 using GroupCall = std::function<kj::Promise<GroupReport>(schema::Group::Client)>;
 GroupReport askLeader(ClusterClient& cluster, const GroupCall& call);
-// Repeats the call while the leader changes or asks for that. Throws (unreachable) without a quorum, (timeout) after kAnswerMs.
+// Repeats the call while the leader changes or answers AGAIN. Throws with kExitUnreachable if there
+// is no quorum, and with kExitTimeout after kAnswerMs.
 
 int reportGroupAnswer(const GroupReport& answer, bool planOnly);
-// Prints it and returns the exit code. Throws (unsafe, not found, failed) if it is a refusal.
+// Prints the answer, and returns the exit code. If the answer is a refusal, throws with
+// kExitUnsafe, kExitNotFound or kExitFailed.
 
 int recoverGroup(const Where& where, bool planOnly);  // in group_recover.cc
 

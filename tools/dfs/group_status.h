@@ -7,6 +7,7 @@
 
 namespace dfs {
 
-void requireLeader(const status::Cluster& status);  // throws (unreachable) with the reason
+void requireLeader(const status::Cluster& status);
+// Throws with kExitUnreachable and the reason, unless the status comes from a leader.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// What a mount says of itself. It asks no server for that, so it answers while they are away.
+// Reads the statistics that a mount reports about itself. The mount needs no server for them, so it
+// answers even while the servers are unreachable.
 //
 // Thread: main's.
 
@@ -13,9 +14,10 @@ namespace dfs {
 class MountStatistics {
  public:
   explicit MountStatistics(std::string mountpoint, const char* name = kStatisticsName);
-  // Asks. For kLockHoldersName, the mount does ask the name server.
+  // Starts the query. For kLockHoldersName, the mount does ask the name server.
   kj::Maybe<std::string> within(uint64_t ms);
-  // JSON; null: it has not answered yet. Throws with a sentence if it has none.
+  // Waits up to `ms`, and returns the JSON, or null if the mount has not answered yet. Throws with
+  // an error message if the attribute cannot be read.
   [[noreturn]] void failSilent();
 
  private:
@@ -24,6 +26,7 @@ class MountStatistics {
 };
 
 std::string statisticsOf(const std::string& mountpoint);
-// Throws with a sentence, also if the mount has not answered for kGlanceMs.
+// Throws with an error message if the statistics cannot be read, or if the mount does not answer
+// within kGlanceMs.
 
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// A history in which servers lose power, and with it exactly what they have written since a mark.
+// A fixture in which servers lose power, and with it exactly what they have written since mark().
 
 #include "fuse-client/vfs/snapshots.h"
 #include "tests/sim/crash_records.h"
@@ -12,10 +12,10 @@ struct CutHistory : CrashRecords, History {
   CutHistory()
       : History(
             {.stores = 2, .clients = 2, .replicas = 2, .blockBytes = kBlock, .delaysNames = true}) {
-    save(0, "first");  // so that the mount has block ids, and writes are answered early
+    save(0, "first");  // This gives the mount block ids, so that writes are answered early.
   }
 
-  // A cut takes exactly what was written since its mark.
+  // mark() copies the machines' disks, and the next power cut puts these copies back.
   void mark(const std::vector<std::string>& machines) {
     pass(1500);
     marked.clear();
@@ -25,8 +25,8 @@ struct CutHistory : CrashRecords, History {
   void markStores() { mark({storeName(0), storeName(1)}); }
   void markNames() {
     mark({"names"});
-    machineOf("names").disk.setDelayUs(5, 60, 10'000'000,
-                                       10'000'000);  // no sync ends before the cut
+    // No sync completes before the power cut.
+    machineOf("names").disk.setDelayUs(5, 60, 10'000'000, 10'000'000);
   }
   void stopStores() {
     pass(100);
@@ -72,7 +72,7 @@ struct CutHistory : CrashRecords, History {
     EXPECT_EQ(sync(file), Errno::OK);
   }
   std::string runs(uint32_t i, const char* name) {
-    // "3a 2_" for "aaa\0\0".
+    // Returns the file's contents run-length encoded, such as "3a 2_" for "aaa\0\0".
     auto handle = open(i, name);
     auto got = get(vfs(i).read(handle, 0, kReadBytesMax));
     get(vfs(i).release(handle));
@@ -95,7 +95,7 @@ struct CutHistory : CrashRecords, History {
     return get(vfs(0).mkdir(parent, name, 0755, {}))->ino;
   }
   void cutNamesAndEndSession() {
-    // Client 0 returns too late to send its changes again. Client 1 may be used afterwards.
+    // Client 0 reconnects too late to resend its changes. Client 1 may be used afterwards.
     pass(100);
     isolate(clientName(0));
     cutNames(0);
@@ -103,7 +103,7 @@ struct CutHistory : CrashRecords, History {
     unisolate(clientName(0));
   }
   void renameUnsynced() {
-    // From `from` to `to`.
+    // Moves a file from the directory `from` to `to`, without the name server syncing the rename.
     from = directory("from"), to = directory("to"), other = directory("other");
     moved = get(vfs(0).mknod(from, "f", schema::Kind::FILE, 0644, 0, {}))->ino;
     directory("fetches inode numbers", other);
@@ -116,7 +116,7 @@ struct CutHistory : CrashRecords, History {
     cutNamesAndEndSession();
   }
   void loseWritesToAnotherMount(const Vfs::Created& file, const char* name) {
-    // Client 0 has unsynced writes to the file.
+    // REQUIRES: client 0 has unsynced writes to the file.
     isolate(clientName(0));
     auto handle = open(1, name);
     EXPECT_EQ(write(1, handle, "o"), Errno::OK);

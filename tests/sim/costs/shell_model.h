@@ -2,8 +2,8 @@
 // System calls by path on one client, turned into the requests that Linux sends for them.
 //
 // Pages and the attributes of files are cached in the client's KernelModel. Names, ACLs and the
-// attributes of directories are requested every time, as after their timeouts, so the client has
-// to answer all of them from memory. A call that fails throws.
+// attributes of directories are requested every time, as if their timeouts had expired, so the
+// client has to answer all of them from its metadata cache. A call that fails throws.
 //
 // Thread: the simulator's. Owner: the test. It must not be used after its client has restarted.
 
@@ -145,8 +145,8 @@ class ShellModel {
     vfs_.releasedir(handle);
   }
   uint32_t walk(const std::string& path, const std::function<void(const std::string&)>& visit) {
-    // As fts(3): reads a whole directory, then visits its entries, a directory after its contents.
-    // Returns the number of entries.
+    // Like fts(3), reads a whole directory and then visits its entries, each subdirectory after its
+    // contents. Returns the number of entries.
     std::vector<Entry> entries;
     list(path, false, [&](const Entry& entry) { entries.push_back(entry); });
     uint32_t count = entries.size();
@@ -180,7 +180,7 @@ class ShellModel {
     return text;
   }
   uint32_t listLong(const std::string& path) {
-    // ls -l. Returns the number of entries.
+    // Acts like `ls -l`, and returns the number of entries.
     uint32_t count = 0;
     list(path, true, [&](const Entry& entry) {
       stat(entry.path);
@@ -200,7 +200,8 @@ class ShellModel {
   static constexpr auto kRequestTime = 20 * kj::MICROSECONDS;
 
   template <typename T> T wait(kj::Promise<T> reply) {
-    // Not History::get(), whose steps of 20 ms would let the client's timers fire within a command.
+    // Avoids History::get(), whose steps of 20 ms would let the client's timers fire within a
+    // command.
     auto& world = cluster_.world;
     auto timed =
         world.time.timer.timeoutAfter(60 * kj::SECONDS, kj::mv(reply)).eagerlyEvaluate(nullptr);

@@ -1,5 +1,6 @@
 #pragma once
-// The directory of a disk cache, in memory. It outlives the clients that use it, and several may share it.
+// The directory of a disk cache, in memory. It outlives the clients that use it, and several
+// clients may share it.
 //
 // Thread: the simulator's. It draws its own random numbers.
 
@@ -18,9 +19,9 @@ class SimCacheDisk final : public CacheDisk {
   SimCacheDisk(VirtualTime& time, uint64_t seed) : time_(time), random_(seed) {}
 
   std::map<std::string, std::string> files;
-  uint64_t diskBytes = uint64_t{1} << 40, otherBytes = 0;  // the latter are other programs'
-  uint64_t delayUs = 50;                                   // of each call
-  uint32_t faultPercent = 0;  // of calls: they fail, stall, or follow some damage
+  uint64_t diskBytes = uint64_t{1} << 40, otherBytes = 0;  // Other programs use `otherBytes`.
+  uint64_t delayUs = 50;                                   // The latency of each call.
+  uint32_t faultPercent = 0;  // The share of calls that fail, stall or encounter damage.
   uint64_t peakBytes = 0, bytesWritten = 0;
 
   uint64_t usedBytes() const {
@@ -54,7 +55,7 @@ class SimCacheDisk final : public CacheDisk {
     return begin().then([this, file, writes = kj::mv(writes)]() {
       if (!files.contains(file)) return Errno::NO_ENT;
       for (const auto& one : writes) {
-        if (random_.chance(faultPercent)) continue;  // as at a power cut
+        if (random_.chance(faultPercent)) continue;  // The write is lost, as in a power cut.
         auto& contents = files[file];
         contents.resize(std::max<size_t>(contents.size(), one.position + one.data.size()));
         std::ranges::copy(one.data, contents.begin() + one.position);

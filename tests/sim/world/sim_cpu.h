@@ -1,6 +1,7 @@
 #pragma once
-// A processor of limited speed. Code still runs in no virtual time, but its machine then is busy: what it sends leaves later, and it
-// notices no message or timer meanwhile. All that is ready by then is handled in one go, as after epoll_wait.
+// A processor of limited speed. Code still runs in no virtual time, but its machine is busy
+// afterwards. What the machine sends leaves later, and it notices no message or timer meanwhile.
+// Once it is idle, it handles all ready events in one go, as after epoll_wait.
 //
 // Thread: the simulator's. Owner: SimMachine.
 

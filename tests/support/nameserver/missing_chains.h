@@ -1,5 +1,5 @@
 #pragma once
-// All chains that a ChainMaker makes.
+// Returns all chains that a ChainMaker makes.
 
 #include "nameserver/cluster/chain_maker.h"
 

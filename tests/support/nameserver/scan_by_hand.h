@@ -1,5 +1,5 @@
 #pragma once
-// For tests: shows a visitor what the block scan would, without stores.
+// Lets tests pass a visitor the pages that the block scan would pass it, without any stores.
 
 #include "nameserver/blocks/block_visitor.h"
 
@@ -14,7 +14,8 @@ inline ScanPage wholeChain(Kv& kv, ChainId chain) {
 }
 
 inline size_t scanRequested(BlockVisitor& visitor, Kv& kv, kj::WaitScope& scope) {
-  // Only the chains that it asks for, and each page twice, as after a failure. Returns their number.
+  // Scans only the chains that the visitor requests, and shows each page twice, as after a failure.
+  // Returns the number of chains.
   ScanRequests requests;
   visitor.request(requests);
   requests.changed.merge(requests.watched);

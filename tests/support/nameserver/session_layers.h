@@ -11,15 +11,15 @@ namespace dfs::sessions_test {
 using Rpc = schema::Session;
 
 struct EarlierTerm {
-  // What the replicated state has from the previous leader.
+  // What the previous leader has left in the replicated state.
   std::vector<SessionId> sessions;
   std::optional<std::vector<Holder>> holders;
-  SessionId suspendedBy = {};  // it has writes to replay in "/f"
+  SessionId suspendedBy = {};  // A session that has writes to replay in "/f".
   uint32_t format = kNameStoreFormat;
 };
 
 inline constexpr SessionId kSessionA(101), kSessionB(102);
-inline constexpr InodeId kFileF(2);  // every fixture has "/f"
+inline constexpr InodeId kFileF(2);  // The inode of "/f", which every fixture has.
 
 struct StoredState : Backend {
   explicit StoredState(const EarlierTerm& earlier) : Backend(1, earlier.format) {

@@ -1,5 +1,6 @@
 #pragma once
-// The whole of this folder against daemons that speak its RPC, in virtual time, over a stand-in for the replicated state.
+// Runs all of nameserver/cluster in virtual time, against fake stores that speak its RPCs and a
+// fake of the replicated state.
 
 #include "nameserver/cluster/cluster_parts.h"
 #include "tests/sim/world/world.h"
@@ -25,11 +26,11 @@ struct FakeState final : public ClusterState, public Replicator {
   std::vector<SessionId> unfenced;
   std::set<BlockId> unnamed;
   std::set<BlockId> freed;
-  std::map<BlockId, uint64_t> freedMs;  // 0 where it is absent
-  size_t freedRead = 0;                 // entries of `freed`
+  std::map<BlockId, uint64_t> freedMs;  // When each block was freed. The default is 0.
+  size_t freedRead = 0;  // Counts the entries of `freed` that reclaims() has returned.
   std::function<void()> onFreedRead;
-  std::set<BlockId> lost;  // what may be an orphan
-  std::set<BlockId> old;   // from before a leap
+  std::set<BlockId> lost;  // The blocks for which mayBeOrphan() is true.
+  std::set<BlockId> old;   // The blocks of an earlier recovery generation, for isKept().
   std::vector<uint64_t> orphansDeleted;
   std::vector<uint64_t> forgotten;
   uint64_t trimsLeft = 0;
@@ -143,8 +144,9 @@ struct Daemon {
   StorageClass storageClass = StorageClass::ANY;
   uint64_t freeMib = 1000;
   std::string broken;
-  kj::Maybe<std::map<uint64_t, bool>>
-      bad;  // told with the next beat: blocks, and whether they are lost
+  kj::Maybe<std::map<uint64_t, bool>> bad;
+  // The bad blocks to report in the next heartbeat, and whether each is lost.
+
   uint32_t version = kRegistryVersion;
   uint64_t heard = 0;
   bool running = true;
@@ -157,7 +159,7 @@ struct Daemon {
   FragmentBytes fragments;
   StripeReports stripes;
 
-  // Of its answers to questions about blocks, each of which has one unit:
+  // These limit and count the daemon's answers to queries about blocks. Each block has one unit.
   uint32_t inventoryBlocksMax = UINT32_MAX;
   uint64_t usPerBlock = 0;
   uint64_t questions = 0, busyUs = 0;
@@ -271,7 +273,8 @@ struct TestCluster {
   }
 
   void beatAll() {
-    // Each asks to serve whatever it syncs, and settles every view at once.
+    // Each running daemon sends a heartbeat. It reports all its resyncs as finished, and by default
+    // has installed and settled the newest view.
     for (auto& [n, d] : daemons) {
       if (!d.running) continue;
       KJ_IF_MAYBE(registration, d.registration) {

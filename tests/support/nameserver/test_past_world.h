@@ -1,5 +1,5 @@
 #pragma once
-// For tests: a TestWorld with a past. It has no grace period until a test calls beginGrace().
+// A TestWorld that keeps history. It has no grace period until a test calls beginGrace().
 
 #include "common/posix/file_time.h"
 #include "nameserver/meta/history/past_queries.h"
@@ -53,7 +53,8 @@ struct PastWorld : TestWorld {
     rename(kTop, "new", kTop, name);
   }
   uint64_t pass(int64_t seconds) {
-    // With the name server's own work. Returns a time between the commands before and after.
+    // Lets time pass, and reaps orphans and expires history as the name server would. Returns a
+    // time between the earlier commands and the later ones.
     for (auto ino : q.orphans(InodeId(), 10'000)) reap(ino.value);
     now.sec += seconds;
     while (q.past().expiryIsDue(nanosOf(now))) run([](auto d) { d.initExpire(); });

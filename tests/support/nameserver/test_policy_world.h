@@ -1,6 +1,6 @@
 #pragma once
-// For tests: a PastWorld with a chain in each of several pools, and a tree that changes at random
-// beside a model of it. The model knows nothing of the stored records.
+// A PastWorld with a chain in each of several pools, and a tree that changes at random together
+// with a model of it. The model knows nothing of the stored records.
 
 #include "nameserver/meta/policy_records.h"
 #include "tests/sim/world/world.h"
@@ -13,7 +13,7 @@ inline constexpr StoragePolicy kFastPolicy{StorageClass::SSD, 0};
 inline constexpr StoragePolicy kSafePolicy{StorageClass::HDD, 3};
 
 struct PolicyWorld : PastWorld {
-  // Chain 7 is of the default pool. The cluster's replica count is 2.
+  // Chain 7 belongs to the default pool. The cluster's replica count is 2.
   static constexpr uint32_t kUsualChain = 7, kScratchChain = 8, kFastChain = 9, kSafeChain = 10;
 
   explicit PolicyWorld(uint32_t format = kNameStoreFormat) : PastWorld(7, 60, format) {
@@ -105,10 +105,13 @@ struct ModelledPolicies : PolicyWorld {
   struct File {
     uint32_t chain = 0, bytes = 0;
     bool isUnnamed = false;
-    uint64_t home = 0;  // without a name; 0: there was no policy anywhere
+    uint64_t home = 0;
+    // The directory in which an unnamed file was created. It is 0 if no directory had a policy
+    // then.
+
     StoragePolicy homePolicy = {};
   };
-  // The strongest last, at two replicas.
+  // Ordered from the weakest to the strongest, given the cluster's replica count of 2.
   static constexpr StoragePolicy kRanked[] = {kScratchPolicy, {}, kFastPolicy, kSafePolicy};
 
   explicit ModelledPolicies(uint64_t seed) : random(seed) { watch = false; }
@@ -165,11 +168,11 @@ struct ModelledPolicies : PolicyWorld {
   }
 
   SimRandom random;
-  std::map<uint64_t, uint64_t> parents{{kTop, 0}};  // of directories
+  std::map<uint64_t, uint64_t> parents{{kTop, 0}};  // The parent of each directory.
   std::map<uint64_t, StoragePolicy> own;
-  std::map<std::string, Name> names;  // no two are alike
+  std::map<std::string, Name> names;  // Names are unique in the whole tree.
   std::map<uint64_t, File> files;
-  size_t refused = 0, passed = 0;  // at a border
+  size_t refused = 0, passed = 0;  // Count the renames and links across a policy boundary.
 
  private:
   template <typename Map> Map::value_type& pick(Map& map) {

@@ -1,6 +1,7 @@
 #pragma once
-// Sessions and leases over the real state machine, with a replicator that applies at once (or when the test lets it), a cluster
-// that settles when the test says so, and virtual time.
+// Runs sessions and leases over the real state machine, in virtual time. The fake replicator
+// applies commands at once, or when the test lets it. The fake cluster settles when the test says
+// so.
 
 #include "nameserver/session/sessions.h"
 #include "tests/sim/world/world.h"
@@ -49,7 +50,7 @@ class FakeReplicator final : public Replicator {
   kj::Promise<void> stop() override { return kj::READY_NOW; }
 
   bool held = false;
-  bool later = false;  // the last command may not be on the disk yet
+  bool later = false;  // The last command may not be on the disk yet.
   uint64_t termNumber = 1;
   uint64_t confirmations = 0;
 
@@ -143,7 +144,7 @@ class FakeCluster final : public dfs::Cluster {
   bool paused = false;
   size_t spaceQueries = 0;
   bool hasRoom = false;
-  std::map<StorageClass, Space> classes;  // of both, or empty
+  std::map<StorageClass, Space> classes;  // Has both SSD and HDD, or is empty.
   std::string obstacle, stripeObstacle;
   std::set<StripeId> wantedStripes;
   ConversionVerdict verdict{true};
@@ -156,7 +157,7 @@ class FakeCluster final : public dfs::Cluster {
 };
 
 struct Client {
-  // A mount: what the name server told it, and what it says when it is asked.
+  // A fake mount. It records the name server's callbacks, and answers them.
   struct Seen {
     std::vector<std::pair<uint64_t, uint64_t>> recalls;  // ino, sequence
     std::set<uint64_t> uses;

@@ -20,8 +20,8 @@ inline constexpr BlockId kBlock{kChain, 5};
 inline constexpr ErasureCode kCode{2, 1};
 inline constexpr BlockVersion kTag{5, 3};
 inline constexpr RequestId kLastWrite{100, 7};
-inline constexpr uint32_t kLength = 4 * kUnitBytes - 100;  // a chunk is one unit
-inline constexpr uint64_t kSealed = 8, kUnsealed = 0;      // as FragmentLabel::sealedIn
+inline constexpr uint32_t kLength = 4 * kUnitBytes - 100;  // At this length, a chunk is one unit.
+inline constexpr uint64_t kSealed = 8, kUnsealed = 0;      // Values of FragmentLabel::sealedIn.
 
 inline Bytes asBytes(const std::string& text) {
   return kj::arrayPtr(text.data(), text.size()).asBytes();
@@ -86,7 +86,8 @@ class ColdFixture : public testing::Test {
     // The stores always have a timer armed, so the simulator would not notice a call that hangs.
     return world.wait(world.time.timer.timeoutAfter(kj::MINUTES, kj::mv(promise)));
   }
-  template <typename T> kj::Promise<T> begin(Task<T> task) {  // it runs until it is held up
+  template <typename T> kj::Promise<T> begin(Task<T> task) {
+    // Starts the task, and lets it run until it blocks.
     kj::Promise<T> running = kj::mv(task);
     world.pass(200);
     return running;
@@ -110,7 +111,7 @@ class ColdFixture : public testing::Test {
     store->keeper.extendRight(UINT64_MAX);
     stores[node] = kj::mv(store);
   }
-  void cutPower(uint32_t node) {  // and start again
+  void cutPower(uint32_t node) {  // The store restarts afterwards.
     stores.erase(node);
     diskOf(node).powerCut();
     start(node);
@@ -126,7 +127,8 @@ class ColdFixture : public testing::Test {
   // --- the leader ---
 
   void publish() {
-    // The view, in a new epoch of the chain. Stores start when they are first listed.
+    // Installs the view on all stores, with a new epoch of the chain. A store starts when the chain
+    // or a stripe first lists it.
     ++chain.epoch;
     ++view.version;
     auto need = [this](NodeId node) {
@@ -154,7 +156,8 @@ class ColdFixture : public testing::Test {
     publish();
   }
   Stripe& stripe() { return chain.stripes.front(); }
-  void addTarget(uint32_t node, uint8_t position) {  // the former one becomes a source
+  void addTarget(uint32_t node, uint8_t position) {
+    // The position's previous member becomes a source.
     stripe().members.push_back({NodeId(node), position});
     publish();
   }
@@ -170,7 +173,7 @@ class ColdFixture : public testing::Test {
     chain.members.at(1).state = state;
     publish();
   }
-  void restoreMetadata() {  // N6
+  void restoreMetadata() {  // Begins a new recovery generation, as a restore does (N6).
     chain.epoch += firstAfter(1, kVersionBits);
     view.version += firstAfter(1, kVersionBits);
     publish();
@@ -199,7 +202,7 @@ class ColdFixture : public testing::Test {
   void hold(Call call, const Nodes& nodes) {
     for (auto node : nodes) scripts[node].held.insert(call);
   }
-  void resume(uint32_t node) {  // its refusals stay
+  void resume(uint32_t node) {  // Releases the store's held calls. Its refusals stay.
     scripts[node].held.clear();
     scripts[node].changed.wake();
   }
@@ -209,7 +212,8 @@ class ColdFixture : public testing::Test {
       resume(node);
     }
   }
-  Nodes takeCalls(Call call) {  // who has received one since the last time, once for each
+  Nodes takeCalls(Call call) {
+    // Returns the stores that have received `call` since the last takeCalls(), each once per call.
     Nodes nodes;
     for (auto& [node, script] : scripts)
       nodes.insert(nodes.end(), std::exchange(script.received[call], 0), node);
@@ -250,7 +254,8 @@ class ColdFixture : public testing::Test {
     putManifest(of);
     putFragments(of, kSealed, only);
   }
-  void damageUnit(uint32_t node, BlockId key, uint32_t unit) {  // unnoticed until it is read
+  void damageUnit(uint32_t node, BlockId key, uint32_t unit) {
+    // The store does not notice the damage until it reads the unit.
     block::Segments segments(at(node).env);
     auto noise = randomBytes(unit, 16);
     ASSERT_EQ(
@@ -288,7 +293,7 @@ class ColdFixture : public testing::Test {
     return fragment && !fragment->isBad &&
            contentsAt(node, fragment->key) == of.fragments[fragment->ref.position];
   }
-  std::string contentsAt(uint32_t node, BlockId key) {  // up to the first error
+  std::string contentsAt(uint32_t node, BlockId key) {  // Reads up to the first error.
     std::string bytes;
     while (bytes.size() < stateAt(node, key).length) {
       auto piece = wait(at(node).store->read(key, bytes.size(), kReadBytesMax));
@@ -330,12 +335,12 @@ class ColdFixture : public testing::Test {
   SimWorld world{1};
   View view;
   ChainInfo& chain = view.chains[kChain];
-  std::map<BlockId, BlockFate> fates;  // the others are named
+  std::map<BlockId, BlockFate> fates;  // Blocks that are not listed are NAMED.
   bool isLeaderAnswering = true, isMonitoring = false;
   size_t fateQueries = 0;
   std::map<uint32_t, CallScript> scripts;
   std::map<uint32_t, kj::Own<ColdStore>> stores;
-  const Encoding cold;  // of kBlock, with kCode and kTag
+  const Encoding cold;  // The encoding of kBlock, with kCode and kTag.
 };
 
 class ReconcilerFixture : public ColdFixture {
@@ -352,8 +357,8 @@ class ReconcilerFixture : public ColdFixture {
   }
   Findings reconcile(BlockId block = kBlock) { return wait(reconciling(block)); }
 
-  Setbacks setbacks;  // of the last run
-  UnitSet lost;       // likewise
+  Setbacks setbacks;  // The setbacks of the last reconciliation.
+  UnitSet lost;       // The units that it has found lost.
 };
 
 }  // namespace dfs::cold_test

@@ -15,9 +15,11 @@ enum class Call { READ, MANIFEST, LIST, PUT, SEAL, REMOVE, SYNC_CHAIN };
 struct CallScript {
   std::map<Call, size_t> received;
   std::map<Call, Errno> refusals;
-  std::set<Call> held;  // these wait until they are no longer listed and `changed` is woken
+  std::set<Call> held;
+  // These calls wait until they are removed from the set and `changed` is woken.
+
   Signal changed;
-  size_t pageMax = SIZE_MAX;  // fragments in the answer to a listing
+  size_t pageMax = SIZE_MAX;  // The maximum number of fragments in the reply to a listing.
 };
 
 class RefusedUpload final : public schema::Fragments::Upload::Server {
@@ -108,7 +110,7 @@ class ColdDoor final : public schema::StoreDoor::Server {
 };
 
 struct ColdStore final : BlockRepairer {
-  // Wired like StorageServer. Dropping it is kill -9.
+  // It is wired like StorageServer. Destroying it acts like kill -9.
   ColdStore(SimWorld& world, SimMachine& machine, CallScript& script, AskFates askFates)
       : process(machine.process("/data")),
         store(open(world, env)),

@@ -1,12 +1,13 @@
 #pragma once
-// Recounts, from the layouts of a store's blocks, what its index keeps up to date.
+// Recomputes, from the layouts of a store's blocks, the counts that its index maintains
+// incrementally, and compares the two.
 
 #include "storaged/block/disk_block_store.h"
 
 namespace dfs {
 
 inline std::string auditIndex(BlockStore& store) {
-  // What is wrong, or nothing.
+  // Returns the first discrepancy, or "".
   struct Slot {
     UnitSet once, twice;
     std::vector<BlockId> users;
@@ -51,7 +52,7 @@ inline std::string auditIndex(BlockStore& store) {
 }
 
 inline std::string auditSlots(BlockStore& store) {
-  // Of an idle store: each slot that was ever taken is in use or free.
+  // Checks that each slot that was ever allocated is in use or free. REQUIRES: the store is idle.
   auto& parts = kj::downcast<block::DiskBlockStore>(store).parts();
   std::set<uint64_t> used;
   for (auto id : store.list(BlockId(), UINT32_MAX)) {

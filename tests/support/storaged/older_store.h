@@ -1,5 +1,6 @@
 #pragma once
-// A store that was closed in format 3, and gets the log and the segment that an older release leaves at a power cut.
+// A store that was closed in format 3. Tests give it the log and the segment that an older release
+// would leave after a power cut.
 
 #include "storaged/block/legacy/legacy_replay.h"
 #include "tests/support/storaged/test_store.h"

@@ -1,6 +1,6 @@
 #pragma once
-// Chains of whole daemons on memory stores, over real RPC on a simulated network in virtual time,
-// under a fake name server whose view the test writes.
+// Chains of complete storage daemons on in-memory block stores, with real RPC on a simulated
+// network in virtual time. The name server is a fake whose view the test writes.
 
 #include "storaged/server.h"
 
@@ -33,9 +33,11 @@ struct FakeNames {
   std::vector<uint32_t> registeredReleases;  // Each registration adds one.
   std::map<NodeId, uint64_t> settled;
   std::map<NodeId, uint64_t> askedEpoch;
-  std::map<NodeId, std::map<uint64_t, bool>> bad;  // blocks, and whether they are lost
+  std::map<NodeId, std::map<uint64_t, bool>> bad;
+  // Each store's bad blocks, and whether each of them is lost.
+
   std::map<NodeId, kj::Maybe<schema::NodeControl::Client>> controls;
-  std::set<NodeId> mute;                           // their beats are not answered
+  std::set<NodeId> mute;  // The stores whose heartbeats get no reply.
 
   FakeNames() {
     view.version = 1;
@@ -179,7 +181,7 @@ struct World {
     stores[i].process = nullptr;
   }
   void setChain(std::vector<MemberState> states) {
-    // Serving members in front, as the schema says.
+    // Serving members come first, as the schema requires.
     auto& c = names.view.chains[ChainId(1)];
     c.id = ChainId(1);
     ++c.epoch;
@@ -289,8 +291,8 @@ struct World {
 
   SimWorld sim;
   const uint64_t scrubSec;
-  const bool onDisks;           // the real block store
-  uint64_t lastSequence = 100;  // of update()
+  const bool onDisks;           // The daemons use the real block store.
+  uint64_t lastSequence = 100;  // The last request number that update() has used.
   FakeNames names;
   kj::Own<SimProcess> nameProcess, clientProcess;
   kj::Own<RpcServer> nameServer;

@@ -21,13 +21,14 @@ namespace dfs::store_test {
 enum class Format { LMDB, TREE };  // These are the store formats 4 and 5.
 
 inline void writeOlderIdentity(SimWorld& sim, Env& env, StoreIdentity identity) {
-  // Beside an index without the tree's files, the identity gets the version of formats 1 to 4.
+  // If the index directory lacks the tree's files, writeIdentity() writes the version of formats 1
+  // to 4.
   ASSERT_EQ(sim.wait(env.disk.makeDirectory("index")), Errno::OK);
   sim.wait(writeIdentity(env, identity));
 }
 
 struct World {
-  // One store on one simulated machine, opened and ended in every way.
+  // One store on one simulated machine, which a test can open, kill, or subject to a power cut.
   explicit World(uint64_t seed, uint64_t capacity = uint64_t(1) << 29, Format format = Format::TREE)
       : sim(seed), keepsLmdb(format == Format::LMDB) {
     const StoreIdentity identity{{1, 2}, {3, 4}};
