@@ -1,9 +1,11 @@
 #pragma once
-// What one connection to a name server can ask for: the leader's services, the group, or a peer's place.
+// The RPC endpoint (`door`) of a name server. Through it a connection gets the leader's services,
+// the group's administration, or the interface for Raft peers.
 //
 // A member that does not lead answers NOT_LEADER, and its callers look for the leader themselves.
 //
-// Thread: the loop's. Owner: the connection; its end detaches the sessions that came through it. Calls may outlive the name server.
+// Thread: the loop's. Owner: the connection, whose end detaches the sessions that came through it.
+// Calls may outlive the name server.
 
 #include "nameserver/member.h"
 
@@ -15,8 +17,9 @@ struct Doors final : public kj::Refcounted {
   explicit Doors(Env& host) : env(host) {}
 
   Env& env;
-  std::function<Member*()>
-      member;  // null while the data on disk is being replaced, and after the end
+  std::function<Member*()> member;
+  // Returns null while the data on disk is being replaced, and after the name server has stopped.
+
   std::function<kj::Promise<GroupAnswer>()> recover;
   uint64_t connections = 0;
 

@@ -1,12 +1,16 @@
 #pragma once
-// One name server's copy of the metadata and its part in the group: store, log, peers, and the terms in which it leads.
+// One name server's copy of the metadata and its part in the group: store, log, peers, and the
+// terms in which it leads.
 //
-// Thread: the loop's. Owner: NameServer, which makes a new one after it has replaced the data on disk. Dropping it is a kill.
+// Thread: the loop's. Owner: NameServer, which makes a new Member after it has replaced the data on
+// disk. Destroying a Member has the same effect as killing the process.
 // Invariants:
-//   1. What depends on leading (Leader) is made anew for each term, and its calls end with it.
+//   1. Everything that depends on leading (Leader) is created for each term, and its calls end with
+//      the term.
 //   2. No step of opening depends on the number of inodes.
-//   3. Once somebody is seen to know more than the store does, nobody is served before it has leapt ahead (N6). A group of several
-//      leaps only when a person says so.
+//   3. Once a store or client is seen to know newer metadata than this member, nobody is served
+//      until a new recovery generation (`leap`) has begun (N6). A group of several members begins
+//      one only at an administrator's command.
 //   4. Nobody is served while the metadata has a format below kServedFormatMin (N7).
 
 #include "nameserver/access/machines.h"
@@ -23,10 +27,10 @@ struct Leader {
   Leader(Env& host, ScannedKv& kv, Queries& queries, RaftReplicator& replicator, ChangeLog& changes,
          const NameServerOptions& options, RosterSync& rosterSync, const Machines::Group& group);
 
-  // In this order: each uses those above it.
-  Env env;  // with the cluster's clock
+  // The order matters, because each field uses those above it.
+  Env env;  // Has the cluster's clock.
   kj::Own<Cluster> cluster;
-  BlockSurveys surveys;  // it asks the sessions about leases only during a scan
+  BlockSurveys surveys;  // Asks `sessions`, which comes later, about leases only during a scan.
   Sessions sessions;
   BackgroundWork background;
   BlockScan blocks;
@@ -34,34 +38,42 @@ struct Leader {
   Backups backups;
   Admin admin;
   Machines machines;
-  kj::Own<void> observation;  // of the metadata, for cluster, surveys and sessions
+  kj::Own<void> observation;  // Reports writes of the metadata to cluster, surveys and sessions.
 };
 
 class Member {
  public:
   static Task<kj::Own<Member>> open(Env& env, const NameServerOptions& options, bool create);
-  // `options` outlive it. create: it makes the cluster in its first term. Throws with a sentence.
+  // `options` must outlive the member. If `create` is true, the member creates the cluster in its
+  // first term. Throws an error message on failure.
+
   Member(Env& env, const NameServerOptions& options, kj::Own<Kv> store, bool create);
   ~Member() noexcept(false);
   KJ_DISALLOW_COPY(Member);
 
-  void start(MemberInfo self);  // when it listens: it talks to its peers from now on
-  kj::Promise<void> failed();   // throws when it must be closed: for damage, or for good
-  Task<void> stop();            // a clean end; hands leadership over first
+  void start(MemberInfo self);
+  // Call this once the server listens. The member then begins to talk to its peers.
 
-  bool isAlone() const;                       // the only member
-  Leader* leader() { return leader_.get(); }  // null while it does not serve
+  kj::Promise<void> failed();
+  // Throws when the member must be closed, either to repair damage or permanently.
+
+  Task<void> stop();  // Hands over leadership, and then stops cleanly.
+
+  bool isAlone() const;                       // Returns whether this is the group's only member.
+  Leader* leader() { return leader_.get(); }  // Returns null while this member does not serve.
   Task<void> whenServing();
-  kj::Promise<void> changed();  // state() may differ
+  kj::Promise<void> changed();  // Resolves when state() may have changed.
   void state(schema::GroupState::Builder b);
   bool mustRecover() const { return mustRecover_; }
   uint32_t latestLeap() { return kj::max(queries_.lastLeap().number, supersession_.leap()); }
   void allowLeap() { leapAllowed_.wake(); }
 
   template <typename T> kj::Promise<T> whileOpen(kj::Promise<T> promise) {
-    return calls_.wrap(
-        kj::mv(promise));  // for what waits on behalf of a connection, which may outlive this
+    return calls_.wrap(kj::mv(promise));
   }
+  // Wraps work that waits on behalf of a connection, because the connection may outlive this
+  // member.
+
   RaftReplicator& replicator() { return *replicator_; }
   KvReader& store() { return kv_; }
   Queries& queries() { return queries_; }
@@ -72,7 +84,9 @@ class Member {
   SnapshotSources& snapshots() { return *snapshots_; }
 
   bool ready();
-  // Leading: sessions are served and blocks can be handed out. Following: it has caught up.
+  // A leader is ready when it serves sessions and can hand out blocks. A follower is ready when it
+  // has caught up.
+
   std::string statusJson();
   std::string metrics();
 
@@ -112,7 +126,7 @@ class Member {
   kj::Own<StateComparison> comparison_;
   kj::Own<Leader> leader_;
   bool mustRecover_ = false;
-  bool hasRival_ = false;  // as in MemberCondition
+  bool hasRival_ = false;  // See MemberCondition::hasRival.
   kj::Promise<void> followingAddresses_ = nullptr;
   kj::Promise<void> rememberingPeers_ = nullptr;
   Signal leapAllowed_;

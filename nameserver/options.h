@@ -14,20 +14,25 @@ namespace dfs {
 struct NameServerOptions {
   std::string id = "name1";
   std::vector<std::string> listen = {"127.0.0.1:7400"};
-  std::vector<std::string>
-      advertise;     // where others call it, for the status object; none: where it listens
-  std::string http;  // where its status pages are; for the status object only
-  std::vector<std::string> join;  // members of the group that it joins if its directory is empty
+  std::vector<std::string> advertise;
+  // The addresses at which others reach this server, as listed in the group's configuration and in
+  // the status. If there are none, the addresses on which it listens are used.
+
+  std::string http;  // The address of the status pages, for the status object only.
+  std::vector<std::string> join;
+  // Members of the group that this server joins if its data directory is empty.
+
   bool tieBreaker = false;
   uint32_t nodesExpected = 1;
   uint64_t replaceAfterMs = ClusterOptions().replaceAfterMs;
   uint64_t resumeAfterMs = ClusterOptions().resumeAfterMs;
   BackupOptions backups = {};
-  uint32_t keepGraceSec = 3'600;  // how long short-lived files are kept (P2); not 0
+  uint32_t keepGraceSec = 3'600;  // How long short-lived files are kept (P2). It must not be 0.
   bool create = false;
-  // Of the cluster that `create` makes:
-  uint8_t replicas = 0;        // 0: auto
-  bool replicasGiven = false;  // warn if an existing cluster has another count
+
+  // The settings of the cluster that `create` makes:
+  uint8_t replicas = 0;        // Zero means auto.
+  bool replicasGiven = false;  // If true, an existing cluster with another count causes a warning.
   uint32_t rootUid = 0;
   uint32_t rootGid = 0;
   uint32_t rootMode = 0755;
@@ -37,8 +42,9 @@ struct NameServerOptions {
   uint32_t format = kNameStoreFormat;  // Tests of upgrades choose a lower one.
   ReplicatorOptions log = {};
   size_t changeLogBytes = kChangeLogBytes;
-  std::optional<Founding> founding = {};  // none: it is open
-  std::function<std::vector<std::string>()> currentAddresses = {};  // of `advertise` (N11)
+  std::optional<Founding> founding = {};  // If unset, the cluster is open, not secure.
+  std::function<std::vector<std::string>()> currentAddresses = {};
+  // Returns the current values of the addresses in `advertise`, which may change (N11).
 };
 
 }  // namespace dfs

@@ -12,20 +12,24 @@
 namespace dfs {
 
 struct HealthSentence {
-  // What `dfs status` prints of one trouble.
-  bool critical;        // data or service unavailable, not only less redundant
-  std::string code;     // stable: "STORE_DOWN"
-  std::string what;     // "store2 is silent"
-  std::string effect;   // "73 of 150 chains have one copy; all data available"
-  std::string doing;    // what happens next by itself
-  std::string advice;   // what a person can do
-  uint64_t sinceMs;     // bootMs; 0: when this server first said it
-  bool notice = false;  // no trouble: the cluster says what it is at
+  // The message that `dfs status` prints about one problem.
+  bool critical;       // Data or service is unavailable, not only less redundant.
+  std::string code;    // A stable identifier, such as "STORE_DOWN".
+  std::string what;    // "store2 is silent"
+  std::string effect;  // "73 of 150 chains have one copy; all data available"
+  std::string doing;   // What the cluster does next by itself.
+  std::string advice;  // What an administrator can do.
+  uint64_t sinceMs;
+  // The start in bootMs. Zero stands for the time when this server first reported the problem.
+
+  bool notice = false;  // The message reports an activity of the cluster, not a problem.
   int64_t sinceSec = 0;
-  // Of the clock on the wall, in place of sinceMs: for what may have begun before this machine started.
-  std::vector<std::string> stores = {};  // the names of those that it is about, for programs
+  // The start by the wall clock. It replaces sinceMs for a problem that may have begun before this
+  // machine booted.
+
+  std::vector<std::string> stores = {};  // The names of the affected stores, for programs.
   std::vector<std::string> confidential = {};
-  // The parts of its texts that are only for administrators: paths, addresses and quoted errors.
+  // The parts of the texts that only administrators may see: paths, addresses and quoted errors.
 
   HealthSentence& hide(std::string part) {
     if (!part.empty()) confidential.push_back(kj::mv(part));
@@ -33,12 +37,14 @@ struct HealthSentence {
   }
 };
 
-enum class HealthPart : uint8_t { STORES, UPKEEP, CLASSES };  // each takes passes over all chains
+enum class HealthPart : uint8_t { STORES, UPKEEP, CLASSES };
+// Computing each part of the health report takes passes over all chains.
+
 inline constexpr std::array kHealthParts{HealthPart::STORES, HealthPart::UPKEEP,
                                          HealthPart::CLASSES};
 
 struct AdminCommand {
-  // As in Admin.order.
+  // The parameters of the RPC Admin.order.
   NodeId node;
   schema::Admin::Order what;
   uint64_t seconds = 0;
@@ -65,7 +71,7 @@ struct ScrubReport {
 };
 
 struct StoreDiskState {
-  // Likewise.
+  // As in Registration.Report.
   uint32_t format = 0;
   uint64_t blocksToConvert = 0, damages = 0;
   std::string lastDamage;
@@ -84,11 +90,12 @@ struct StoreTraffic {
 };
 
 struct Space {
-  uint64_t bytes;  // of user data (capacity.h)
+  uint64_t bytes;  // In bytes of user data (see capacity.h).
   uint64_t bytesFree;
-  bool
-      settled;  // false for kSpaceSettleMs after a start, until all daemons of the view have registered
-  uint64_t bytesJustDeleted = 0;  // as Reclaim::bytesJustDeleted()
+  bool settled;
+  // False after a start until all stores of the view have registered, for at most kSpaceSettleMs.
+
+  uint64_t bytesJustDeleted = 0;  // See Reclaim::bytesJustDeleted().
 };
 
 struct NodeStatus {
@@ -102,49 +109,55 @@ struct NodeStatus {
   bool full;
   uint64_t heldBytes;
   ScrubReport scrub;
-  std::optional<MoveProgress> moving;  // Healing::ofStore
+  std::optional<MoveProgress> moving;  // The progress of this store's entry in Healing::ofStore.
   StoreLatency latency;
   std::optional<StoreTraffic> traffic;
   StoreDiskState disk = {};
-  StorageClass storageClass = StorageClass::ANY;  // as recorded, or else as it reports
-  BlockSample setAside = {};                      // as it reports, or else as recorded
+  StorageClass storageClass = StorageClass::ANY;
+  // The recorded class, or else the one that the store reports.
+
+  BlockSample setAside = {};
+  // The store's set-aside versions as it reports them, or else as they are recorded.
 };
 
 struct StripeOutlook {
-  // What the stores offer to a code.
-  uint64_t bytes = 0, bytesFree = 0;  // of user data, if all of it had that code
-  FailureTolerance tolerance = {};    // of a cold block
-  bool canHeal = false;               // another host can take the place of one that is lost
-  std::string obstacle = {};  // why no stripe can be made now, and the remedy; empty: one can
+  // The capacity and failure tolerance that the stores offer to an erasure code.
+  uint64_t bytes = 0, bytesFree = 0;  // In bytes of user data, if all data used this code.
+  FailureTolerance tolerance = {};    // The failures that a cold block survives.
+  bool canHeal = false;               // A spare host can take the place of a lost one.
+  std::string obstacle = {};
+  // Why no stripe can be created at present, and the remedy. Empty if a stripe can be created.
 };
 
 struct BlockConversion {
   ChainId chain;
-  ErasureCode from, to;  // none: replicas
+  ErasureCode from, to;  // An unset code stands for replicas.
   uint32_t length = 0;
 };
 
 struct ConversionVerdict {
   bool isAdmitted = false;
-  std::string obstacle = {};  // with the remedy; empty if it only waits for other conversions
+  std::string obstacle = {};
+  // Why the conversion was not admitted, and the remedy. Empty if it only waits for other
+  // conversions.
 };
 
 struct StripeCounts {
-  uint64_t stripes = 0;                    // that are not known to be empty
-  uint64_t degraded = 0, unavailable = 0;  // of these; none is counted as both
+  uint64_t stripes = 0;                    // Counts the stripes that are not known to be empty.
+  uint64_t degraded = 0, unavailable = 0;  // Subsets of `stripes`. No stripe counts as both.
   uint64_t lostBlocks = 0, badFragments = 0;
-  uint64_t fragmentBytes = 0;  // on the stores that are not down
+  uint64_t fragmentBytes = 0;  // The total on the stores that are not down.
 };
 
 using Places = std::vector<std::pair<ChainId, uint32_t>>;
-enum class FileSize : uint8_t { LARGE, SMALL };  // J3
+enum class FileSize : uint8_t { LARGE, SMALL };  // Under class auto, small files go to SSDs (J3).
 
 enum class EpochScope : uint8_t {
   ALL_CHAINS,
-  EXCEPT_RESYNCING,  // a new epoch would restart the resync
+  EXCEPT_RESYNCING,  // A new epoch would restart the resync.
 };
 inline constexpr uint64_t kEpochStride = 100;
-// Of advanceEpochs(); any other change of a chain adds 1. A restored name server may move a chain a
-// few times before it learns of the restore (F13).
+// The amount by which advanceEpochs() raises an epoch; any other change of a chain adds 1. A
+// restored name server may change a chain a few times before it learns of the restore (F13).
 
 }  // namespace dfs

@@ -1,18 +1,24 @@
 #pragma once
-// Which chains get another member, and which let one go (H1 to H3). A pure function of the view and of what is known of the stores: no
-// move is remembered anywhere, so each goes on under whichever name server leads.
+// Plans which chains gain a member and which drop one (H1 to H3). The plan is a pure function of
+// the view and the stores' summaries. No move is remembered anywhere, so each continues under
+// whichever name server leads.
 //
-// A chain gets a member, in this order: for a copy that it lacks; in place of one that is drained; for a higher replica count; to spread
-// its copies; in place of one of the wrong class; to even out how full the stores of its class are. Only the first four may take a store of another class (J2).
+// A chain gains a member for these reasons, in order of priority: to restore a missing replica, to
+// replace a draining store, to reach a higher replica count, to spread its replicas, to replace a
+// store of the wrong class, and to balance how full the stores of its class are. Only the first
+// four may use a store of another class (J2).
 //
 // Invariants:
-//   1. Only chains that serve change. A member goes only when as many others serve, and are alive, as there are to be copies.
-//   2. A new member begins as WAITING: it serves when it has been brought up, as any other (chain_rules).
-//   3. No move brings copies closer together (spread.h).
-//   4. A move that evens out leaves the giver at least as full as the taker, so nothing moves back.
-//   5. A store gets kChainsComingMax chains at a time that lack a copy, and as many others. A chain that is stuck takes no such place.
+//   1. Only serving chains change. A member is dropped only when as many other members are serving
+//      and alive as the chain is to have replicas.
+//   2. A new member begins as WAITING, and serves after a resync like any other (chain_rules).
+//   3. No move brings replicas closer together (spread.h).
+//   4. A balancing move leaves the source at least as full as the recipient, so nothing moves back.
+//   5. At a time, a store receives at most kChainsComingMax chains that lack a replica, and as many
+//      other chains. A chain that is stuck does not count against this limit.
 //   6. Each move is admitted by the SpaceBudget.
-//   7. A call takes time in proportion to the chains: in a large cluster only some stores are considered for each.
+//   7. A call takes time in proportion to the number of chains, because in a large cluster only
+//      some stores are considered for each chain.
 
 #include "common/async/task.h"
 #include "common/async/work_budget.h"
@@ -24,21 +30,22 @@ namespace dfs {
 inline constexpr size_t kChainsComingMax = 8;
 
 enum class Obstacle {
-  // Up to NO_SPARE_HDD, a later one is a store that came closer to taking the chain.
+  // Why data cannot move. Up to NO_SPARE_HDD, a later value means that some store came closer to
+  // qualifying as the chain's new member.
   NONE,
-  NO_STORE,  // every store that is in service has the chain already
-  SPREAD,    // the others lie on the host, or in the zone, of another copy
-  APART,     // or do not reach its members
+  NO_STORE,  // Every store in service is already a member of the chain.
+  SPREAD,    // The other stores share a host or zone with another replica.
+  APART,     // The other stores cannot reach the chain's members.
   NO_ROOM,
-  NO_SPARE_ROOM,  // what they have is kept for history and writes (H14)
-  NO_SPARE_SSD,   // likewise, and the data belongs on that class
+  NO_SPARE_ROOM,  // The stores' free space is reserved for history and writes (H14).
+  NO_SPARE_SSD,   // Like NO_SPARE_ROOM, for data that belongs on this class.
   NO_SPARE_HDD,
-  NOT_SERVED,  // nobody has it to give
+  NOT_SERVED,  // No serving member has the data to copy from.
   BAD_BLOCKS,
   OTHERS_AWAY,
-  FEW_HOSTS,      // no host without a fragment of the stripe has a store in service
-  FEW_FRAGMENTS,  // too few are within reach to decode
-  MAINTENANCE,    // too many fragments would be on stores that may be stopped
+  FEW_HOSTS,      // No host without a fragment of the stripe has a store in service.
+  FEW_FRAGMENTS,  // Too few fragments are reachable to decode the data.
+  MAINTENANCE,    // Too many fragments would be on stores that may be stopped.
 };
 
 inline bool lacksOnlySpareRoom(Obstacle why) {
@@ -46,12 +53,12 @@ inline bool lacksOnlySpareRoom(Obstacle why) {
 }
 
 struct Work {
-  // What is still to be copied for one reason.
+  // The data that remains to be copied for one reason.
   size_t chains = 0;
   uint64_t bytes = 0;
-  size_t stuck = 0;  // of these chains
+  size_t stuck = 0;  // How many of `chains` cannot move.
   Obstacle why = Obstacle::NONE;
-  size_t stripes = 0;  // of `chains`, so many are positions of stripes
+  size_t stripes = 0;  // How many of `chains` are positions of stripes.
 
   void add(const Work& more) {
     *this = {chains + more.chains, bytes + more.bytes, stuck + more.stuck, std::max(why, more.why),
@@ -60,22 +67,27 @@ struct Work {
 };
 
 struct Healing {
-  std::vector<ChainInfo> changed;  // each with its next epoch
-  std::map<NodeId, Work> ofStore;  // away from one that is lost or drained; to one that is filling
-  Work lacking;                    // of chains with too few members
-  Work evening;                    // all else that is under way
-  Work rebuilding;                 // of degraded stripes
-  bool takesHistory = false;       // urgent work was admitted to a class that is short (H14)
+  std::vector<ChainInfo> changed;  // The changed chains, each with its next epoch.
+  std::map<NodeId, Work> ofStore;
+  // The moves away from a lost or draining store, or onto a filling one.
+
+  Work lacking;     // The work for chains with too few members.
+  Work evening;     // All other moves that are under way.
+  Work rebuilding;  // The work for degraded stripes.
+  bool takesHistory = false;
+  // Urgent work was admitted to a class that is short of space, so history may expire early (H14).
 };
 
-enum class Horizon { NEXT_STEP, ALL_MOVES };  // the latter is for a forecast, and lifts invariant 5
+enum class Horizon { NEXT_STEP, ALL_MOVES };  // ALL_MOVES is for forecasts, and lifts invariant 5.
 
 Healing heal(const View& view, const StoreSummaries& stores, const Pools& pools,
              Horizon horizon = Horizon::NEXT_STEP);
-// Each serving chain gets the replica count of its pool, a higher one only as the copies are admitted.
-// All pools are planned together, since they compete for the stores' space and for the places of invariant 5.
+// Gives each serving chain the replica count of its pool. A count rises only as the additional
+// replicas are admitted. All pools are planned together, since they compete for the stores' space
+// and share the limit of invariant 5.
+
 Task<Healing> healInSlices(const View& view, const StoreSummaries& stores, const Pools& pools,
                            WorkBudget& budget);
-// REQUIRES: the arguments outlive it, and the view's chains do not change meanwhile.
+// REQUIRES: the arguments outlive the task, and the view's chains do not change meanwhile.
 
 }  // namespace dfs

@@ -1,7 +1,8 @@
 #pragma once
-// Adds up what a plan of healing.h leaves to be copied, and why it stands still. It decides nothing.
+// Adds up the data that a plan of healing.h leaves to be copied, and records why a move is stuck.
+// It makes no decisions.
 //
-// Thread: the loop's. Owner: the plan, which outlives it with the state and the result.
+// Thread: the loop's. Owner: the plan. The state and the result outlive this object.
 
 #include "nameserver/cluster/healing_state.h"
 
@@ -13,22 +14,24 @@ class HealingProgress {
   KJ_DISALLOW_COPY(HealingProgress);
 
   void noteUntaken(ChainId chain, Obstacle why) { untaken_[chain] = why; }
-  // It needs a member, and no store can be one.
+  // Records that the chain needs a new member, and that no store qualifies.
   Obstacle whyUntaken(ChainId chain) const {
     return untaken_.contains(chain) ? untaken_.at(chain) : Obstacle::NONE;
   }
   void noteChainOfAllClasses() { hasChainsOfAll_ = true; }
 
-  void tally(const ChainInfo& chain);  // as it is planned
-  void tallyGrowth(const ChainInfo& chain, Obstacle why);  // of one that awaits a higher count
-  void tallyFilling();                 // after all chains
+  void tally(const ChainInfo& chain);  // Takes the chain in its planned configuration.
+  void tallyGrowth(const ChainInfo& chain, Obstacle why);
+  // Counts a chain that waits for a higher replica count.
+
+  void tallyFilling();  // Call this after all chains have been tallied.
 
  private:
   HealingState& state_;
   Healing& result_;
   std::map<ChainId, Obstacle> untaken_;
   bool hasChainsOfAll_ = false;
-  bool underWay_ = false, othersAway_ = false;  // of some chain
+  bool underWay_ = false, othersAway_ = false;  // Each is true if it holds for some chain.
 };
 
 }  // namespace dfs

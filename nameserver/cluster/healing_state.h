@@ -1,7 +1,8 @@
 #pragma once
-// The stores and chains as one plan of healing.h sees them: as they will be when all that is under way is done.
+// The stores and chains as one plan of healing.h sees them, that is, as they will be when all moves
+// under way have finished.
 //
-// Thread: the loop's. Owner: the plan. The view and the summaries outlive it.
+// Thread: the loop's. Owner: the plan. The view and the summaries outlive this object.
 
 #include "nameserver/cluster/balance.h"
 #include "nameserver/cluster/space_budget.h"
@@ -37,9 +38,12 @@ struct ChainStore {
       0, static_cast<int64_t>(summary.fragmentBytes) + summary.fragmentBytesComing);
   uint64_t places = 0;
   std::array<uint64_t, 2> fairPlaces = {};
-  // The mean of all stores, and of its class; or of those in its zone, if that is less.
+  // The mean of `places` over all stores ([0]) and over this store's class ([1]). Each is replaced
+  // by the mean within this store's zone if that is less.
+
   uint64_t comingBytes = std::max<int64_t>(0, summary.fragmentBytesComing);
-  std::array<size_t, 2> coming = {};  // chains, by whether they lack a replica
+  std::array<size_t, 2> coming = {};
+  // The numbers of incoming chains that do not lack a replica ([0]), and that do ([1]).
 
   void count(uint64_t bytes) {
     load += bytes;
@@ -53,10 +57,10 @@ struct ChainStore {
 };
 
 struct StoreGroup {
-  // The stores among which the chains of a class are evened out.
+  // The stores among which the chains of one class are balanced.
   StorageClass storageClass;
   std::vector<ChainStore*> all = {}, takers = {};
-  double mean = 0;  // how full they are together
+  double mean = 0;  // The used fraction of the stores' combined capacity.
 
   bool has(const ChainStore& s) const { return isEverything() || s.storageClass == storageClass; }
   bool isEverything() const { return storageClass == StorageClass::ANY; }
@@ -76,20 +80,23 @@ class HealingState {
   SpaceClaim claimOf(const ChainInfo& chain, NodeId target) const {
     return claimOfResync(view_, chain, target);
   }
-  bool isCounted() const { return isCounted_; }  // every live store has told what it holds
+  bool isCounted() const { return isCounted_; }
+  // Returns whether every live store has reported how much it holds.
+
   ChainStore& store(NodeId node) { return *byNumber_.at(node.value); }
   std::array<StoreGroup, 3>& groups() { return groups_; }
   StoreGroup& everything() { return groups_[0]; }
   StoreGroup& groupOf(StorageClass storageClass) {
     return groups_.at(static_cast<size_t>(storageClass));
   }
-  StoreGroup& groupOf(const ChainInfo& chain);  // everything(), if its class has no store
+  StoreGroup& groupOf(const ChainInfo& chain);
+  // Returns everything() if the chain's class has no store.
 
   bool hasWrongClass(const ChainInfo& chain);
   uint64_t bytesOf(const ChainInfo& chain);
   uint64_t missingAt(const ChainInfo& chain, NodeId node);
   bool hopeless(const ChainInfo& chain, const ChainMember& m);
-  // It does not serve, and waiting will not bring it up.
+  // Returns whether the member is not serving, and cannot be expected to finish a resync.
   bool stays(const ChainInfo& chain, const ChainMember& m);
   bool comes(const ChainInfo& chain, const ChainMember& m);
   Obstacle atSource(const ChainInfo& chain);

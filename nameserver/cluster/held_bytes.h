@@ -1,6 +1,6 @@
 #pragma once
-// How many bytes a store holds of each chain. A value. It is a sorted array, since each plan and
-// report of the leader copies those of all stores.
+// How many bytes a store holds of each chain. This value type is a sorted array, because each plan
+// and report of the leader copies the values of all stores.
 
 #include "common/base/ids.h"
 
@@ -20,7 +20,7 @@ class HeldBytes {
       found = entries_.insert(found, {chain, 0});
     return found->second;
   }
-  uint64_t of(ChainId chain) const {  // 0 if it is not listed
+  uint64_t of(ChainId chain) const {  // Returns 0 if the chain is not listed.
     auto found = std::ranges::lower_bound(entries_, chain, {}, &Entry::first);
     return found == entries_.end() || found->first != chain ? 0 : found->second;
   }

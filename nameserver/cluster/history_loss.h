@@ -7,22 +7,25 @@
 namespace dfs {
 
 struct HistoryLoss {
-  uint64_t bytes = 0;    // an upper bound; 0: the cluster keeps the room that history needs
-  bool isTight = false;  // background work may have to wait for space before it has finished
+  uint64_t bytes = 0;
+  // An upper bound. Zero means that the cluster keeps the room that history needs.
 
-  std::string text() const;  // a clause that says what expires, or that nothing does
+  bool isTight = false;  // Background work may have to wait for space before it can finish.
+
+  std::string text() const;  // Returns a clause that says what expires, or that nothing does.
 };
 
 HistoryLoss historyLossOfReplicas(const View& view, const StoreSummaries& stores, uint8_t replicas);
-// For a higher count of the cluster, once all copies exist.
+// Forecasts the loss from a higher replica count of the cluster, once all replicas exist.
 
 HistoryLoss historyLossOfRemoval(const View& view, const StoreSummaries& stores, uint8_t replicas,
                                  NodeId removed);
-// Once the other stores have rebuilt what it holds.
+// Forecasts the loss once the other stores have rebuilt the data of the store `removed`.
 
 HistoryLoss historyLossOfClasses(const View& view, const View& changedStores,
                                  const StoreSummaries& stores, uint8_t replicas, bool separates);
-// For other classes of the stores. separates: from then on each class is measured alone, if there
-// are stores of both. The moves that follow cost nothing, since they are background work.
+// Forecasts the loss from changing the stores' classes to those in `changedStores`. If `separates`
+// is true and there are stores of both classes, each class is measured by itself from then on. The
+// moves that follow cost no history, since they are background work.
 
 }  // namespace dfs

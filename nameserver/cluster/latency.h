@@ -1,10 +1,12 @@
 #pragma once
-// How fast each store responds, and which are outliers (H8). Both measures cost no extra call and do not depend on what clients ask:
-//   response: by how much its heartbeats are late, which is a round trip plus any stall of its process;
-//   disk:     how long its periodic small write with a sync takes.
+// Measures how fast each store responds, and finds the outliers (H8). Both measures cost no extra
+// call and do not depend on clients' requests:
+//   - `response` is how late the store's heartbeats are, which is a round trip plus any stall of
+//     its process.
+//   - `disk` is how long the store's periodic small write and sync take.
 //
-// A store is an outlier if it repeatedly takes over kSlowMs and over kSlowFactor times the median of the others. So neither a single
-// stall nor a load that slows all stores names anybody.
+// A store is an outlier if it repeatedly takes over kSlowMs and over kSlowFactor times the median
+// of the others. So neither a single stall nor a load that slows all stores makes an outlier.
 //
 // Thread: the loop's. Values; the StoreRegistry owns the samples.
 
@@ -23,13 +25,13 @@ inline constexpr double kSlowFactor = 5;
 class LatencySamples {
  public:
   struct Estimate {
-    double lowMs, typicalMs, highMs;  // a store's low one is compared with the others' high ones
+    double lowMs, typicalMs, highMs;  // A store's lowMs is compared with the other stores' highMs.
   };
 
   void noteHeartbeat(uint64_t nowMs, uint64_t incarnation);
-  // A restart or an outage discards the samples.
-  void noteDiskProbes(std::vector<uint32_t> us);  // the last few, in place of those before
-  std::optional<Estimate> response() const;       // none: too few samples
+  // Discards the earlier samples if the store has restarted or had an outage.
+  void noteDiskProbes(std::vector<uint32_t> us);  // Replaces the samples by these latest ones.
+  std::optional<Estimate> response() const;       // Returns nothing if there are too few samples.
   std::optional<Estimate> disk() const;
 
  private:
@@ -39,8 +41,8 @@ class LatencySamples {
 };
 
 struct Latency {
-  std::optional<double> ms;  // none: not measured
-  double othersMs = 0;       // set for an outlier
+  std::optional<double> ms;  // Unset if the latency was not measured.
+  double othersMs = 0;       // The median of the other stores. It is set for an outlier.
   bool outlier = false;
 };
 

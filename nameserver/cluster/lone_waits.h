@@ -1,6 +1,6 @@
 #pragma once
-// The chains in which one member has returned from a power failure and waits for a second (C17).
-// Soft state: under a new leader the waits begin again.
+// Tracks the chains in which one member has returned from a power failure and waits for a second
+// member (C17). This is soft state, so the waits start over under a new leader.
 //
 // Thread: the loop's. Owner: StoreRegistry. Times are bootMs.
 
@@ -15,10 +15,11 @@ class LoneWaits {
     uint64_t sinceMs = 0;
   };
 
-  explicit LoneWaits(uint64_t limitMs) : limitMs_(limitMs) {}  // 0: a wait never ends by itself
+  explicit LoneWaits(uint64_t limitMs) : limitMs_(limitMs) {}
+  // With a limit of zero, a wait never times out.
 
   void note(const ChainInfo& chain, const ChainReports& reports, uint64_t nowMs) {
-    // REQUIRES: as loneMember().
+    // REQUIRES: the same as loneMember().
     auto member = loneMember(chain, reports);
     auto found = waits_.find(chain.id);
     if (found != waits_.end() && found->second.member == member) return;

@@ -1,5 +1,6 @@
 #pragma once
-// Which live stores cannot work together, and which of them is to blame (H4). Pure.
+// Determines which live stores cannot work together, and which of them is to blame (H4). These are
+// pure functions.
 //
 // Invariant: slowness counts only if it is confined to one host whose link carries little.
 // Where everything is slow, or a link is merely full, taking stores out would not help.
@@ -9,14 +10,19 @@
 namespace dfs {
 
 struct PartialFailure {
-  std::map<NodeId, uint64_t> apart;  // from these stores, since then (bootMs)
+  std::map<NodeId, uint64_t> apart;
+  // The stores that this store cannot work with, each with the time when that began (bootMs).
+
   Suspicion suspicion;
 };
 using PartialFailures = std::map<NodeId, PartialFailure>;
 
 PartialFailures partialFailures(const View& view, const StoreRegistry& registry);
-bool isToBlame(const PartialFailures& all, NodeId node);  // more than all that it is apart from
+bool isToBlame(const PartialFailures& all, NodeId node);
+// Returns whether the store is more suspect than every store that it cannot work with.
+
 std::map<NodeId, std::string> symptoms(const View& view, const StoreRegistry& registry);
-// As each store and the others report them, for people; empty if nothing is reported.
+// Describes for users the faults that each store and its peers report about it. A store's text is
+// empty if nothing is reported.
 
 }  // namespace dfs

@@ -1,5 +1,6 @@
 #pragma once
-// What the stores offer to a policy: its space, the failures that it survives, or why it cannot be met.
+// Computes what the stores offer to a policy: the space, the failures that its data survives, or
+// the reason why the policy cannot be met.
 //
 // Thread: the loop's; pure.
 

@@ -12,9 +12,12 @@
 namespace dfs {
 
 struct PoolSettings {
-  uint8_t replicas = 0;  // the cluster's count; 0 is auto: 1, and 2 once two stores have registered
+  uint8_t replicas = 0;
+  // The cluster's replica count. Zero means auto, which is 1 until two stores have registered, and
+  // then 2.
+
   bool usesClasses = false;
-  std::vector<StoragePolicy> policies = {};  // that directories have
+  std::vector<StoragePolicy> policies = {};  // The policies that directories have.
   bool operator==(const PoolSettings&) const = default;
 };
 
@@ -25,11 +28,13 @@ class Pool {
   PoolId id() const { return id_; }
   uint8_t replicas() const { return replicas_; }
   uint32_t width() const { return width_; }
-  // The members of a new chain: fewer than replicas() while its class has fewer stores.
+  // Returns the number of members of a new chain, which is less than replicas() while the pool's
+  // class has fewer stores.
 
   bool owns(const ChainInfo& chain) const { return chain.pool == id_; }
   bool prefers(const ChainInfo& chain) const;
-  // For new blocks: the chain is its own, and has its replica count and its width.
+  // Returns whether the chain is preferred for new blocks: it belongs to this pool, and has the
+  // pool's replica count and width.
 
  private:
   PoolId id_;
@@ -49,21 +54,29 @@ class Pools {
   Pools withClasses() const;
   uint8_t replicas(uint8_t wanted = 0) const { return wanted == 0 ? clusterReplicas_ : wanted; }
   uint8_t replicasFor(const ChainInfo& chain) const;
-  // The count to which healing brings it. Auto never lowers it.
+  // Returns the replica count to which healing brings the chain. Auto never lowers a count.
 
   std::vector<PoolId> of(StoragePolicy policy) const;
-  // Where its new blocks go: one pool, or for class auto that of the SSDs and that of the hard disks.
-  std::vector<PoolId> inUse() const;          // of all policies, each once; the default's first
-  bool isCountInUse(uint8_t replicas) const;  // of a PoolId
-  bool awaitsClass(
-      const ChainInfo& chain) const;  // it serves, and has none though its count uses classes
+  // Returns the pools for the policy's new blocks: a single pool, or for class auto the pool of the
+  // SSDs and that of the hard disks.
+
+  std::vector<PoolId> inUse() const;
+  // Returns the pools of all policies, each once, starting with those of the default policy.
+
+  bool isCountInUse(uint8_t replicas) const;
+  // Returns whether a policy has this value of PoolId::replicas. Zero is always in use.
+
+  bool awaitsClass(const ChainInfo& chain) const;
+  // Returns whether the chain is serving and has no class, although the pools for its replica count
+  // have classes.
 
   const Domains& domains(StorageClass storageClass) const {
-    // Stores that are away count; those that leave do not.
+    // Stores that are down count, but stores that are leaving the cluster do not.
     return domains_[static_cast<size_t>(storageClass)];
   }
   bool suffices(StorageClass storageClass, uint8_t replicas) const;
-  // Its stores can keep so many replicas as far apart as all stores can (H1).
+  // Returns whether the stores of this class can spread that many replicas as widely as all stores
+  // together can (H1).
 
  private:
   bool splits(uint8_t wanted) const;

@@ -1,5 +1,6 @@
 #pragma once
-// How the work of healing.h gets on, for people: since when, how long it will take, why it stands still.
+// Tracks the progress of the work of healing.h for status reports: when it began, how long it will
+// take, and why it is stuck.
 //
 // Thread: the loop's; values. Times are bootMs.
 
@@ -16,26 +17,28 @@ class MoveProgress {
   const Work& work() const { return work_; }
   uint64_t sinceMs() const { return sinceMs_; }
   bool stands() const { return work_.why != Obstacle::NONE && work_.stuck == work_.chains; }
-  std::optional<uint64_t> secondsLeft()
-      const;                 // at the speed so far; nothing while that says nothing
-  std::string text() const;  // "1.2 GiB to go, about 2 min left"
+  std::optional<uint64_t> secondsLeft() const;
+  // Extrapolates from the speed so far. Returns nothing if a move is stuck or nothing has moved.
+
+  std::string text() const;  // For example "1.2 GiB remaining, about 2 min left".
 
  private:
   Work work_;
   uint64_t sinceMs_ = 0, seenMs_ = 0;
-  uint64_t fromMs_ = 0, fromBytes_ = 0;  // the speed is that since then
+  uint64_t fromMs_ = 0, fromBytes_ = 0;  // The point from which the speed is measured.
 };
 
 struct Moves {
-  // As in Healing.
+  // The progress of each kind of work in Healing.
   std::map<NodeId, MoveProgress> ofStore;
   MoveProgress lacking, evening, rebuilding;
-  std::optional<uint64_t> tookHistoryMs;  // when a plan last did
+  std::optional<uint64_t> tookHistoryMs;
+  // The last time that a plan had Healing::takesHistory set.
 
   void see(const Healing& healing, uint64_t nowMs);
 };
 
-const char* unitsOf(const Work& work);  // "chains", "stripes", or both
+const char* unitsOf(const Work& work);  // Returns "chains", "stripes" or "chains and stripes".
 
 struct ObstacleWords {
   const char* reason;

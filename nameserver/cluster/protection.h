@@ -2,7 +2,8 @@
 // Compares the failures that the cluster's hosts and zones let data survive with those that were
 // agreed (H15). These are pure functions.
 //
-// Stores that are away count, since health reports them by itself. Stores that leave do not.
+// Stores that are down count, since health reports them separately. Stores that are leaving the
+// cluster do not count.
 
 #include "common/cluster/view.h"
 #include "nameserver/meta/safety_records.h"
@@ -16,7 +17,8 @@ struct ProtectionShortfall {
 
 Protection raisedProtection(const Protection& agreed, const std::set<Redundancy>& inUse,
                             const View& view);
-// Has one entry for each of `inUse`: what was agreed, or what the stores offer if that is more.
+// Returns one entry for each of `inUse`, with the agreed protection, or with what the stores offer
+// if that is more.
 
 std::vector<ProtectionShortfall> shortfallsOf(const Protection& agreed, const View& view);
 

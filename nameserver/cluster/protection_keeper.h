@@ -2,7 +2,7 @@
 // Keeps the record of the agreed protection (H15). The record rises with the cluster's hosts and
 // zones, and an administrator's command lowers it. Below format 18 it is only in memory.
 //
-// Thread: the loop's. Owner: ChainController, which calls it within a step.
+// Thread: the loop's. Owner: ChainController, which calls this object within a step.
 
 #include "nameserver/cluster/protection.h"
 #include "nameserver/cluster/store_admission.h"
@@ -19,10 +19,11 @@ class ProtectionKeeper {
 
   Task<void> update();
   // Raises the record to what the stores offer, and forgets the redundancies that are not in use.
-  Task<AdminReply> accept(bool planOnly);               // lowers it to what they offer
-  Task<void> noteFirstZones(const Arrivals& arrivals);  // they outlive the call
-  // A store that names a zone for the first time has not moved, so no protection is lost by that.
-  // Call it before the records of these stores are written.
+  Task<AdminReply> accept(bool planOnly);  // Lowers the record to what the stores offer.
+  Task<void> noteFirstZones(const Arrivals& arrivals);
+  // A store that names a zone for the first time has not moved, so that must not count as a loss of
+  // protection. Call this before the records of the arriving stores are written. `arrivals` must
+  // outlive the task.
 
  private:
   std::set<Redundancy> inUse();
@@ -30,8 +31,8 @@ class ProtectionKeeper {
 
   StepContext& c_;
   Protection agreed_;
-  Protection recorded_;       // in the log
-  uint64_t seenVersion_ = 0;  // these two are of the last update()
+  Protection recorded_;       // The value that is in the log.
+  uint64_t seenVersion_ = 0;  // This and seenRules_ are what the last update() saw.
   ColdRulesInUse seenRules_;
 };
 

@@ -1,10 +1,11 @@
 #pragma once
 // Tells which freed blocks have waited kReclaimGraceMs (R4), with no memory for each block.
 //
-// A freed block has the time stamp of the command that freed it. Stamps are only compared with each
-// other: kReclaimGraceMs after a walk over the freed blocks, by the boot clock, all are due that are
-// stamped no later than the newest of that walk. So a wrong clock can shorten the grace, which
-// costs a reader a second try, but keeps no block from being deleted.
+// A freed block has the timestamp of the command that freed it. Timestamps are compared only with
+// each other. When kReclaimGraceMs has passed on the boot clock since a walk over the freed blocks,
+// every block is due whose timestamp is no later than the newest one of that walk. So a wrong clock
+// can shorten the grace period, which costs a reader a retry, but cannot keep a block from being
+// deleted.
 //
 // Thread: the loop's. Owner: Reclaim.
 
@@ -24,20 +25,20 @@ class ReclaimGrace {
       dueUpTo_ = walks_.front().newest;
   }
   bool isOver(uint64_t stamp) {
-    // For each block of the walk.
+    // Call this for each block of the walk.
     newest_ = std::max(newest_.value_or(0), stamp);
     return dueUpTo_ && stamp <= *dueUpTo_;
   }
   void endWalk(uint64_t nowMs) { walks_.push_back({nowMs, std::exchange(newest_, std::nullopt)}); }
 
  private:
-  using Stamp = std::optional<uint64_t>;  // none: there was no block
+  using Stamp = std::optional<uint64_t>;  // Unset if there was no block.
   struct Walk {
     uint64_t endedMs;
     Stamp newest;
   };
 
-  std::deque<Walk> walks_;  // of the last kReclaimGraceMs
+  std::deque<Walk> walks_;  // The walks that ended within the last kReclaimGraceMs.
   Stamp newest_, dueUpTo_;
 };
 

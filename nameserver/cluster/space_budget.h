@@ -1,8 +1,10 @@
 #pragma once
 // Admits the moves of one plan by their effect on the receiving store and on its class (H14).
 //
-// Thread: the loop's. Owner: the plan; the view outlives it, and its stores do not change meanwhile.
-// Invariant: a class is measured as expiry measures it, but without the stores that leave or are lost.
+// Thread: the loop's. Owner: the plan. The view outlives this object, and the view's stores do not
+// change meanwhile.
+// Invariant: a class's space is measured as for the expiry of history, but without the stores that
+// are leaving or lost.
 
 #include "common/cluster/space_rule.h"
 #include "nameserver/cluster/healing.h"
@@ -13,7 +15,9 @@ namespace dfs {
 
 class SpaceBudget {
  public:
-  using BytesComing = std::function<uint64_t(NodeId)>;  // that were admitted, and have not arrived
+  using BytesComing = std::function<uint64_t(NodeId)>;
+  // Returns the bytes that were admitted for a store and have not arrived yet.
+
   SpaceBudget(const View& view, const StoreSummaries& stores, BytesComing coming);
   KJ_DISALLOW_COPY(SpaceBudget);
 
@@ -24,18 +28,27 @@ class SpaceBudget {
     NodeId to;
     uint64_t bytes;
     SpaceClaim claim;
-    bool isWithinClass = false;  // a store of the same class that stays gives up as much
+    bool isWithinClass = false;
+    // A store that is of the same class and is not leaving frees as many bytes.
   };
   bool admits(const Move& move);
-  void taken(NodeId to, uint64_t bytes);          // which `coming` includes from now on
-  bool shortensClass(NodeId to, uint64_t bytes);  // to less than background work may leave
-  bool isBelowFloor(NodeId store) const;          // so that it refuses background work
-  uint64_t historyAtRisk();  // bytes that expiry would try to free when all has arrived
+  void taken(NodeId to, uint64_t bytes);
+  // Records an admitted move. The callback `coming` must include its bytes from here on.
+
+  bool shortensClass(NodeId to, uint64_t bytes);
+  // Returns whether these bytes would leave the store's class with less free space than background
+  // work must leave.
+
+  bool isBelowFloor(NodeId store) const;
+  // Returns whether the store has so little free space that it refuses background work.
+
+  uint64_t historyAtRisk();
+  // Returns the bytes that expiry would try to free once all admitted data has arrived.
 
  private:
   struct Allowance {
     uint64_t bytes = 0;
-    bool isExact = false;  // otherwise at least so many
+    bool isExact = false;  // If false, `bytes` is a lower bound.
   };
   struct ClassSpace {
     uint64_t total, free;
@@ -45,12 +58,12 @@ class SpaceBudget {
 
   const View& view_;
   BytesComing coming_;
-  std::map<NodeId, StoreSpace> spaces_;  // of those that have reported, and are not lost
-  uint8_t replicas_ = 0;                 // 0: as the chains have it
+  std::map<NodeId, StoreSpace> spaces_;  // Only stores that have reported and are not lost.
+  uint8_t replicas_ = 0;                 // Zero means the count that the chains have.
   std::optional<bool> areClassesSeparate_;
   std::map<StorageClass, Allowance> allowances_;
 };
 
-Obstacle lackOfSpareRoom(StorageClass wanted);  // the class of the store to add
+Obstacle lackOfSpareRoom(StorageClass wanted);  // `wanted` is the class of the store to add.
 
 }  // namespace dfs

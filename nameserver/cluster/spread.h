@@ -1,8 +1,10 @@
 #pragma once
-// Which failures data survives (H1), for replicas and fragments alike: it is in *pieces*, of which some number is needed.
-// Promises, health, healing, drains and conversions all rest on failuresSurvived().
+// Computes which failures data survives (H1). Replicas and fragments are treated alike, as *pieces*
+// of which some number is needed. Promises of protection, health, healing, drains and conversions
+// all rest on failuresSurvived().
 //
-// A value, made of a view. A store without a zone has its host for one. Stores that are away count; those that leave do not.
+// Spread is a value that is computed from a view. A store without a zone uses its host as its zone.
+// Stores that are down count, but stores that are leaving the cluster do not.
 
 #include "common/cluster/view.h"
 
@@ -13,7 +15,8 @@
 namespace dfs {
 
 int failuresSurvived(std::span<uint8_t> piecesByDomain, size_t needed);
-// How many of these disks, hosts or zones may fail, whichever they are. -1: the pieces are too few already. It sorts them.
+// Returns how many of these disks, hosts or zones may fail in the worst case, or -1 if there are
+// too few pieces already. Sorts `piecesByDomain`.
 
 struct FailureTolerance {
   uint8_t disks = 0, hosts = 0, zones = 0;
@@ -26,13 +29,14 @@ class Spread {
 
   FailureTolerance toleranceOf(const std::vector<NodeId>& pieces, size_t needed) const;
   uint32_t lack(const std::vector<NodeId>& nodes, size_t copies) const;
-  // How many failures of hosts and zones these replicas survive too few, even if the rest of `copies` came to lie in the best
-  // places. 0: as many as the cluster allows.
-  bool hasZones() const { return hasZones_; }  // some store names one
+  // Returns by how many host and zone failures these replicas fall short of what the cluster
+  // allows, even if the rest of the `copies` replicas were placed ideally. Zero means no shortfall.
+
+  bool hasZones() const { return hasZones_; }  // Returns whether any store names a zone.
 
   size_t hostOf(NodeId node) const { return of_.at(node.value)[0]; }
   size_t zoneOf(NodeId node) const { return of_.at(node.value)[1]; }
-  // Numbers that are equal for the stores of one host, or of one zone.
+  // These two return numbers that are equal for the stores of one host, or of one zone.
 
  private:
   using Domains = std::array<size_t, 3>;  // host, zone, disk

@@ -11,12 +11,12 @@ class StepTrigger {
  public:
   bool isDue() const { return isDue_; }
   void clear() { isDue_ = false; }
-  void schedule() { isDue_ = true; }  // after the running step, or at the next tick
-  void fire() {                       // without waiting for a tick
+  void schedule() { isDue_ = true; }  // The step runs after the current one, or at the next tick.
+  void fire() {                       // Starts a step without waiting for a tick.
     schedule();
     if (waiter_.get() != nullptr) waiter_->fulfill();
   }
-  kj::Promise<void> whenFired() {  // for one waiter at a time
+  kj::Promise<void> whenFired() {  // Supports one waiter at a time.
     auto paf = kj::newPromiseAndFulfiller<void>();
     waiter_ = kj::mv(paf.fulfiller);
     return kj::mv(paf.promise);

@@ -1,11 +1,12 @@
 #pragma once
-// Registrations of storage daemons, from the call to its answer. They queue here, and a step takes
-// all that wait as one batch: takeBatch(), validate() for each, addNewStores(), and after the chains
-// have been reconfigured, refuseOlderDisks() and finishBatch().
+// Handles the registrations of stores, from the call to its reply. They queue here, and a step
+// takes all queued ones as one batch. It calls takeBatch(), validate() for each registration, and
+// addNewStores(). After the chains have been reconfigured, it calls refuseOlderDisks() and
+// finishBatch().
 //
 // Thread: the loop's. Owner: ChainController.
-// Invariant: of several queued registrations of one store, the newest incarnation wins, and of these
-// the last call.
+// Invariant: of several queued registrations of one store, the newest incarnation wins, and among
+// equal incarnations the last call.
 
 #include "nameserver/cluster/step_context.h"
 
@@ -15,17 +16,21 @@
 namespace dfs {
 
 struct DiskReport {
-  // What a registering daemon says of its disk: schema::Registry.
+  // What a registering store reports about its disk. See Registry.register in the schema.
   std::vector<uint64_t> saw;
   bool untouched = false;
   std::set<ChainId> forgotten;
-  // What it has of these is from before the last leap, and was not compared since (H6).
+  // The chains whose blocks on this disk date from before the latest recovery generation (`leap`),
+  // and have not been compared since (H6).
+
   bool isBeforeLeap = false;
   std::shared_ptr<const FragmentBytes> fragments;
-  BadBlockReport
-      bad;  // known from the start, or another member could be dropped before the first heartbeat
+  BadBlockReport bad;
+  // Bad blocks must be known from the start, or another member could be dropped before the first
+  // heartbeat.
 
-  bool olderThan(uint64_t incarnation) const {  // than the disk on which that one has started
+  bool olderThan(uint64_t incarnation) const {
+    // Returns whether this disk is older than the disk on which that incarnation started.
     return !saw.empty() && saw[0] < incarnation &&
            std::find(saw.begin(), saw.end(), incarnation) == saw.end();
   }
@@ -40,7 +45,7 @@ struct RegistrationResult {
 };
 
 struct PendingRegistration {
-  uint64_t number;  // in the order of arrival
+  uint64_t number;  // Counts the registrations in order of arrival.
   NodeInfo node;
   StoreSpace space;
   DiskReport disk;
@@ -48,7 +53,7 @@ struct PendingRegistration {
   kj::Own<kj::PromiseFulfiller<RegistrationResult>> done;
   bool refused = false;
   bool isNew = false;
-  bool olderDisk = false;  // C11
+  bool olderDisk = false;  // The disk is older than the one that served last (C11).
 };
 using Arrivals = std::map<NodeId, const PendingRegistration*>;
 
@@ -60,22 +65,28 @@ class StoreAdmission {
   kj::Promise<RegistrationResult> submit(NodeInfo node, Uuid cluster, StoreSpace space,
                                          DiskReport disk, schema::NodeControl::Client control);
 
-  std::vector<PendingRegistration*> takeBatch();  // valid until finishBatch() or abort()
-  void validate(PendingRegistration& pending);    // answers it if it is refused
-  Task<void> addNewStores();                      // they get their ids, and are in no chain yet
-  Arrivals arrivals() const;                      // of the batch, those that were not refused
-  void refuseOlderDisks();                        // while data waits for the newer ones (C11)
-  Task<void> finishBatch();                       // writes their records, and answers
-  bool hasMore() const { return lastTaken_ != lastNumber_; }  // than the batch
-  void acceptOlderDisk(NodeId node);  // its newer one has been given up (C11)
-  void abort();                       // the daemons of all queued registrations must try again
+  std::vector<PendingRegistration*> takeBatch();
+  // The pointers are valid until finishBatch() or abort().
+
+  void validate(PendingRegistration& pending);  // Answers the registration if it is refused.
+  Task<void> addNewStores();  // Gives the new stores their ids, but puts them in no chain yet.
+  Arrivals arrivals() const;  // Returns the batch's registrations that were not refused.
+  void refuseOlderDisks();
+  // Refuses each outdated disk while data waits for the store's newer disk (C11).
+
+  Task<void> finishBatch();  // Writes the stores' records, and answers their registrations.
+  bool hasMore() const { return lastTaken_ != lastNumber_; }
+  // Returns whether registrations have arrived since the batch was taken.
+
+  void acceptOlderDisk(NodeId node);  // Call this when the store's newer disk is given up (C11).
+  void abort();                       // Fails all queued registrations, so their stores must retry.
 
  private:
   Task<void> supersedeNamesake(NodeInfo by);
   void noteDisk(NodeId node, const DiskReport& disk);
 
   StepContext& c_;
-  std::list<PendingRegistration> queue_;  // at most kNodesMax
+  std::list<PendingRegistration> queue_;  // Has at most kNodesMax entries.
   uint64_t lastNumber_ = 0, lastTaken_ = 0;
 };
 

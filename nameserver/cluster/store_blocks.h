@@ -2,7 +2,7 @@
 // The name server's calls to one store about individual blocks.
 //
 // Thread: the loop's. `env` and `cluster` outlive each call.
-// Errors: AGAIN, the store did not answer or does not serve the chain in that epoch.
+// Errors: AGAIN means that the store did not answer, or does not serve the chain in that epoch.
 
 #include "common/async/task.h"
 #include "common/base/hole_map.h"
@@ -18,38 +18,41 @@ constexpr BlockId lastBlockOf(ChainId chain) {
 
 struct ChainReplica {
   NodeId node;
-  uint64_t epoch = 0;  // of the chain
+  uint64_t epoch = 0;  // The chain's epoch.
 };
-std::vector<ChainReplica> servingReplicas(const View& view, ChainId chain);  // the head first
+std::vector<ChainReplica> servingReplicas(const View& view, ChainId chain);
+// The head comes first.
 
 struct StoredExtent {
   BlockId block;
-  uint64_t epoch = 0, version = 0;    // of its last update
-  uint32_t length = 0;                // 0: it is not there
-  std::optional<HoleMap> holes = {};  // none: it is not there
-  ErasureCode code = {};              // none: it has replicas
-  bool isLost = false;  // only from the head: it is cold, and a part cannot be decoded
+  uint64_t epoch = 0, version = 0;    // Both are those of the block's last update.
+  uint32_t length = 0;                // Zero if the store does not have the block.
+  std::optional<HoleMap> holes = {};  // Unset if the store does not have the block.
+  ErasureCode code = {};              // Unset if the block is stored as replicas.
+  bool isLost = false;
+  // The block is cold, and a part of it cannot be decoded. Only the head reports this.
 };
 using StoredExtents = std::vector<StoredExtent>;
 
 Task<Outcome<StoredExtents>> askExtents(Env& env, StoreAccess& cluster, ChainReplica replica,
                                         std::vector<BlockId> blocks);
-// In the order of `blocks`: at most kInventoryBlocksMax, all of one chain.
+// Returns the extents in the order of `blocks`, which must all belong to one chain and number at
+// most kInventoryBlocksMax.
 
 Task<Outcome<std::vector<uint32_t>>> askIntactBytes(Env& env, StoreAccess& cluster, NodeId store,
                                                     std::vector<BlockId> blocks);
-// As NodeControl.intact: for each block, its length up to the first lost unit.
+// Calls NodeControl.intact, which returns each block's length up to its first lost unit.
 
 struct Inventory {
-  std::vector<BlockId> blocks = {};  // in order; perhaps fewer than were asked for
-  bool atEnd = false;                // otherwise there is at least one
+  std::vector<BlockId> blocks = {};  // Ascending. There may be fewer than were requested.
+  bool atEnd = false;                // If false, `blocks` is not empty.
 };
 Task<Inventory> askInventory(Env& env, kj::Maybe<schema::NodeControl::Client> store, BlockId above,
                              uint32_t blocksMax);
-// Throws if the store is null or gives no such answer.
+// Throws if `store` is null, does not answer, or sends a malformed inventory.
 
 Task<Errno> trimBlock(Env& env, StoreAccess& cluster, ChainReplica head, StoredExtent to);
-// As NodeControl.trim.
+// Calls NodeControl.trim.
 
 struct ConversionAnswer {
   std::vector<BlockId> unsuitable = {};
@@ -57,6 +60,7 @@ struct ConversionAnswer {
 };
 Task<Outcome<ConversionAnswer>> askConversions(Env& env, StoreAccess& cluster, ChainReplica head,
                                                BlockId above, BlockId upTo, StoredExtents wanted);
-// As NodeControl.convert. Each extent is as the head told it, but with the code that it is to have.
+// Calls NodeControl.convert. Each extent is as the head reported it, except that it has the code to
+// which the block is to be converted.
 
 }  // namespace dfs

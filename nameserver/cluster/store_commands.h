@@ -1,6 +1,6 @@
 #pragma once
-// Administrators' commands about stores and the replica count. They queue here, and a step writes
-// what admin_plan.h makes of each.
+// Executes administrators' commands about stores and the replica count. They queue here, and a step
+// writes the changes that admin_plan.h plans for each.
 //
 // Thread: the loop's. Owner: ChainController.
 // Invariant: when a command is answered, health and progress already show what follows from it.
@@ -24,7 +24,7 @@ class StoreCommands final {
 
   kj::Promise<AdminReply> submit(AdminCommand command);
   Task<void> executeQueued();
-  void abort();  // the queued ones fail, and may be repeated
+  void abort();  // Fails the queued commands, which may be repeated.
 
  private:
   struct Queued {

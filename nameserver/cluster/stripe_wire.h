@@ -1,5 +1,6 @@
 #pragma once
-// Writes what travels beside some chains into a message: their stripes and latecomers. Thread: any.
+// Writes the stripes and latecomers of some chains into a message, where they are listed separately
+// from the chains. Thread: any.
 
 #include "nameserver/meta/stripe_limits.h"
 
@@ -7,7 +8,7 @@ namespace dfs {
 
 template <typename Builder>
 void setStripes(Builder b, const std::vector<const ChainInfo*>& chains) {
-  // Without any, the field stays absent.
+  // If there are no stripes, the field stays absent.
   uint32_t count = 0;
   for (auto* chain : chains) count += chain->stripes.size();
   if (count == 0) return;
@@ -20,7 +21,7 @@ void setStripes(Builder b, const std::vector<const ChainInfo*>& chains) {
 
 template <typename Builder>
 void setLatecomers(Builder b, const std::vector<const ChainInfo*>& chains) {
-  // Likewise.
+  // If there are no latecomers, the field stays absent.
   uint32_t count = 0;
   for (auto* chain : chains) count += chain->latecomers.size();
   if (count == 0) return;

@@ -1,7 +1,8 @@
 #pragma once
-// What the last versions of the view have changed, so that its followers get only that (C12).
+// Records what the latest versions of the view have changed, so that stores and clients are sent
+// only the differences (C12).
 //
-// Thread: the loop's. Owner: ViewPublisher. It keeps ids, of a bounded number of versions.
+// Thread: the loop's. Owner: ViewPublisher. It keeps only ids, for a bounded number of versions.
 
 #include "common/cluster/view.h"
 
@@ -9,16 +10,19 @@
 
 namespace dfs {
 
-enum class Audience { STORE, CLIENT };  // a client is not told the keys of other clients
+enum class Audience { STORE, CLIENT };  // A client is not told the keys of other clients.
 
 class ViewChanges {
  public:
   bool advance(View& view, View next);
-  // `next` may lack chains that are unchanged. True: stores or chains differ.
+  // Replaces `view` by `next`, which may omit unchanged chains. Returns whether any store or chain
+  // has changed.
+
   void write(const View& view, uint64_t base, Audience audience, schema::View::Builder b,
              NodeId store = {}) const;
-  // A delta from that version, or the whole view if it is not kept. REQUIRES: `view` has
-  // changed only by advance(). `store` also gets the stripes of its chains.
+  // Writes the delta from the version `base`, or the whole view if that version is not kept. If
+  // `store` is set, the stripes of that store's chains are included.
+  // REQUIRES: `view` has been changed only by advance().
 
  private:
   struct Change {

@@ -1,5 +1,5 @@
 #pragma once
-// Those who wait for a number to be reached: a version of the view, a fence.
+// A set of promises that wait for a number to be reached, such as a view version or a fence.
 //
 // Thread: the loop's. Owner: ViewPublisher, ChainController.
 
@@ -12,10 +12,12 @@ namespace dfs {
 
 class Waiters {
  public:
-  kj::Promise<void> wait(uint64_t number);  // OVERLOADED beyond kSessionsMax + kNodesMax
+  kj::Promise<void> wait(uint64_t number);
+  // Throws OVERLOADED if there are already kSessionsMax + kNodesMax waiters.
+
   bool empty() const { return waiting_.empty(); }
   uint64_t least() const { return waiting_.begin()->first; }
-  void reached(uint64_t number);  // wakes all at or below
+  void reached(uint64_t number);  // Wakes all that wait for this number or a lower one.
   void forgetCancelled();
 
  private:

@@ -1,5 +1,6 @@
 #pragma once
-// Whether anybody has seen a later moment of the cluster's history than this name server knows (N6).
+// Detects that a store or client has seen a later log position (`Moment`) than this name server
+// knows, which means that the metadata was restored from an older copy (N6).
 //
 // Thread: the loop's. Owner: the cluster.
 
@@ -17,7 +18,7 @@ class Witnesses {
   KJ_DISALLOW_COPY(Witnesses);
 
   bool admits(const Moment& heard) {
-    // N10: the group that this one has replaced was still at work afterwards.
+    // The cluster is split if the group that this one replaced was still active afterwards (N10).
     auto leap = state_.lastLeap();
     bool isSplit = heard.leap + 1 == leap.number && heard.activeMs > leap.ms;
     if (!isSplit && state_.knows(heard)) return true;
@@ -28,7 +29,7 @@ class Witnesses {
     return false;
   }
   kj::Promise<Moment> outrun() { return kj::mv(outrun_.promise); }
-  // Once. With what this witness has seen.
+  // Resolves with the position that the first such witness has seen. Call this only once.
 
   void noteClientChange() { hasChanges_ = true; }
   uint64_t activeMs() { return hasChanges_ ? clock_.wallTime().sec * 1000 : 0; }

@@ -1,9 +1,10 @@
 #pragma once
-// Notes that a member's metadata database is damaged, whoever has found it out (N12).
+// Records that a member's metadata database is damaged, whichever component has found that (N12).
 //
-// Thread: the loop's. Owner: Member; it outlives the Kv that it watches.
-// Invariant: once it is raised in a member that has peers, every call of the Kv throws DISCONNECTED, so that callers turn to the next
-// leader and nothing is answered from a command that was applied in part. A lone member goes on reading what is intact.
+// Thread: the loop's. Owner: Member. The alarm outlives the Kv that it watches.
+// Invariant: once the alarm is raised in a member that has peers, every call of the Kv throws
+// DISCONNECTED, so that callers turn to the next leader and nothing is answered from a partly
+// applied command. A lone member goes on reading what is intact.
 
 #include "common/async/waiting.h"
 #include "common/base/kv.h"
@@ -21,8 +22,11 @@ class DamageAlarm {
   kj::Own<Kv> watch(kj::Own<Kv> kv);
   void raise(const kj::Exception& damage);  // REQUIRES: isDamage()
 
-  const std::string& damage() const { return damage_; }  // the first; empty: none
-  kj::Promise<void> mustClose();  // throws the damage once it is raised in a member that has peers
+  const std::string& damage() const { return damage_; }
+  // Describes the first damage that was found. Empty if there is none.
+
+  kj::Promise<void> mustClose();
+  // Throws the damage once the alarm is raised in a member that has peers.
 
  private:
   class WatchedKv;

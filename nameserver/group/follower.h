@@ -1,7 +1,8 @@
 #pragma once
-// What a member asks of the leader outside the log: to be added, to have its addresses updated, and snapshots.
+// The requests that a member makes to the leader outside the log: to be added to the group, to have
+// its addresses updated, and to get a snapshot.
 //
-// Thread: the loop's. Owner: Member. Its tasks end before it does.
+// Thread: the loop's. Owner: Member. This object's tasks end before it does.
 
 #include "nameserver/group/rpc_transport.h"
 #include "nameserver/group/snapshot.h"
@@ -12,8 +13,9 @@ MemberId newMemberId(Env& env);
 
 Task<void> joinGroup(Env& env, std::vector<std::string> addresses, MemberInfo self,
                      uint32_t format);
-// Makes an empty data directory a new member's: picks an id, and leaves an accepted snapshot and a file of term and vote. Waits for a
-// leader as long as it takes. Throws a sentence if that refuses. A crash leaves a directory in which it can be called again.
+// Turns an empty data directory into that of a new member. It picks an id, and leaves an accepted
+// snapshot and a file with term and vote. It waits for a leader indefinitely, and throws an error
+// message if the leader refuses. After a crash it can be called again on the same directory.
 
 class Follower {
  public:
@@ -22,9 +24,12 @@ class Follower {
   KJ_DISALLOW_COPY(Follower);
 
   Task<LogPosition> downloadWhenNeeded();
-  // Resolves when the leader has said that this member needs a snapshot, and one has been downloaded.
+  // Resolves when the leader has said that this member needs a snapshot, and one has been
+  // downloaded.
+
   const std::string& refusal() const { return refusal_; }
-  // Why the leader does not count it as a member; empty if it does, or has not said.
+  // Returns why the leader does not count this name server as a member. Empty if the leader does,
+  // or has not answered.
 
  private:
   Task<void> announceForever();
@@ -36,7 +41,7 @@ class Follower {
   Env& env_;
   RaftReplicator& replicator_;
   RpcTransport& transport_;
-  const MemberInfo& self_;  // the Member's
+  const MemberInfo& self_;  // Refers to the Member's own record.
   const std::vector<std::string> joinAddresses_;
   const uint32_t format_;
   std::string refusal_;

@@ -1,10 +1,12 @@
 #pragma once
-// The leader's care of the group: lets members join and leave, keeps the number of voters odd, hands leadership over, raises the format.
+// The leader's management of the group. It lets members join and leave, keeps the number of voters
+// odd, hands over leadership, and raises the metadata format.
 //
-// Thread: the loop's. Owner: Member, across terms; it does nothing while this member follows. Its tasks end before it does.
+// Thread: the loop's. Owner: Member, across terms. The manager does nothing while this member
+// follows, and its tasks end before it does.
 // Invariants:
-//   1. One change at a time, each computed anew from the log's configuration.
-//   2. No second member is added before the store has at least kServedFormatMin.
+//   1. One change runs at a time, and each is computed afresh from the log's configuration.
+//   2. No second member is added before the metadata format is at least kServedFormatMin.
 
 #include "common/cluster/versions.h"
 #include "nameserver/group/roles.h"
@@ -18,15 +20,16 @@ class GroupManager {
                std::function<void()> fallSilent);
   KJ_DISALLOW_COPY(GroupManager);
 
-  // As the methods of schema::Group.
+  // These implement the methods of schema::Group.
   Task<GroupAnswer> join(Applicant applicant, bool isNew);
-  Task<GroupAnswer> admit(Applicant applicant);  // to a snapshot
+  Task<GroupAnswer> admit(Applicant applicant);  // Decides whether the applicant gets a snapshot.
   Task<GroupAnswer> remove(MemberId member, bool planOnly);
   Task<GroupAnswer> lead(MemberId member);
   Task<GroupAnswer> finalize(bool planOnly);
   GroupAnswer reserve(const std::string& name, uint32_t membersMax);
 
-  Task<void> handOver();  // to whoever can lead best, if it leads and there is one
+  Task<void> handOver();
+  // Transfers leadership to the best successor, if this member leads and there is a successor.
 
  private:
   using Step = kj::Function<Task<GroupAnswer>()>;
@@ -44,7 +47,9 @@ class GroupManager {
   Env& env_;
   RaftReplicator& replicator_;
   const std::function<GroupFacts()> facts_;
-  const std::function<kj::Promise<void>()> prepareHandover_;  // before lead() transfers (M7)
+  const std::function<kj::Promise<void>()> prepareHandover_;
+  // Runs before lead() transfers leadership, to prepare the sessions (M7).
+
   const std::function<void()> fallSilent_;
   std::map<std::string, uint64_t> reservedUntilMs_;
   FifoLock turn_;

@@ -1,5 +1,5 @@
 #pragma once
-// What members say to each other, to and from rpc-schema/group.capnp.
+// Converts the messages between members to and from rpc-schema/group.capnp.
 //
 // Thread: any.
 

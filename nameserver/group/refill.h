@@ -1,10 +1,13 @@
 #pragma once
-// Replaces a member's damaged data from the other members (N12). README.md has the crash order.
+// Replaces a member's damaged data with a copy from the other members (N12). README.md has the
+// crash ordering.
 //
-// Thread: the loop's. Owner: NameServer, while no Member is open: so this name server neither votes nor answers.
+// Thread: the loop's. Owner: NameServer, while no Member is open. So this name server neither votes
+// nor answers meanwhile.
 // Invariants:
 //   1. Nothing is removed before a whole snapshot has been downloaded and verified.
-//   2. A member whose log or vote is damaged never uses its id again. To Raft the old member has failed, and a new one joins.
+//   2. A member whose log or vote is damaged never uses its id again. To Raft, the old member has
+//      failed and a new one joins.
 
 #include "common/net/wire.h"
 #include "nameserver/group/repair_files.h"
@@ -13,7 +16,8 @@
 namespace dfs {
 
 Task<std::optional<KnownPeers>> findPeers(Env& env, ReplicatorOptions options, Damage damage);
-// From their file, or else from the log. None: nothing says that this name server has any.
+// Reads the peers from the file kPeersFile, or else from the log. Returns nothing if neither shows
+// that this name server has peers.
 
 class Refill {
  public:
@@ -22,12 +26,11 @@ class Refill {
   KJ_DISALLOW_COPY(Refill);
 
   Task<void> run(MemberInfo self);
-  // Tries for as long as it takes. Leaves an accepted snapshot, and an intact file of term and vote.
+  // Retries until it succeeds. Leaves an accepted snapshot, and an intact file with term and vote.
 
   const Damage& damage() const { return damage_; }
-  const std::string& obstacle() const {
-    return obstacle_;
-  }  // why the last try failed; may be empty
+  const std::string& obstacle() const { return obstacle_; }
+  // Returns why the last attempt failed. The text may be empty.
 
  private:
   struct Source {
@@ -44,7 +47,7 @@ class Refill {
   Env& env_;
   const ReplicatorOptions options_;
   const KnownPeers peers_;
-  std::vector<std::vector<std::string>> candidates_;  // the addresses of each
+  std::vector<std::vector<std::string>> candidates_;  // The addresses of each possible source.
   MemberInfo self_;
   Damage damage_;
   std::string obstacle_;

@@ -1,11 +1,12 @@
 #pragma once
-// The members' connections to each other. Each dials every other one and sends only through that connection, so a link that works in
-// one direction alone is what it is.
+// The members' connections to each other. Each member dials every other one, and sends only through
+// the connection that it has dialed. So a link that works in only one direction shows up as such.
 //
-// Thread: the loop's. Owner: Member. The capabilities that it gives out may outlive it.
+// Thread: the loop's. Owner: Member. The capabilities that the transport gives out may outlive it.
 // Invariants:
-//   1. It talks only to members of the same group, under the id that they were dialed for.
-//   2. A connection on which a call stays unanswered for seconds is dialed anew.
+//   1. The transport talks only to members of the same group, and only if they have the id for
+//      which they were dialed.
+//   2. A connection on which a call stays unanswered for seconds is dialed again.
 //   3. A member may call from any address, unless another process still answers under its id (N11).
 
 #include "common/async/retry.h"
@@ -27,21 +28,36 @@ class RpcTransport final : public PeerTransport {
   KJ_DISALLOW_COPY(RpcTransport);
 
   void start(RaftReplicator& receiver, std::vector<std::string> ownAddresses);
-  // Nothing is sent or received before. REQUIRES: no turn of the loop lies between the receiver's end and this one's.
+  // Nothing is sent or received before this call.
+  // REQUIRES: the receiver and this transport are destroyed in the same turn of the event loop.
+
   void moveTo(std::vector<std::string> ownAddresses);
-  Task<void> introduce(std::string address);  // whichever member answers there is dialed there
-  schema::RaftPeer::Client newServer(MachineId caller);  // for one connection
-  kj::Maybe<schema::CheckedPeer::Client> checkedPeer(MemberId member);  // null: not connected
-  MachineId machineOf(MemberId member) const;  // whose key it connected with last; zero: none
+  Task<void> introduce(std::string address);
+  // Finds out which member answers at this address, and dials that member there from then on.
+
+  schema::RaftPeer::Client newServer(MachineId caller);  // Each server is for one connection.
+  kj::Maybe<schema::CheckedPeer::Client> checkedPeer(MemberId member);
+  // Returns null if the member is not connected.
+
+  MachineId machineOf(MemberId member) const;
+  // Returns the machine with whose key the member last connected, or zero if there is none.
+
   bool allLinksAreImpaired() const;
-  // Pings are slow, or the others cannot open new connections to this member. False with fewer than two links.
-  void fallSilent();  // for long enough that the others elect a leader
+  // A link is impaired if its pings are slow, or if the peer cannot open new connections to this
+  // member. Returns false if fewer than two links are connected.
+
+  void fallSilent();  // Sends no Raft messages for long enough that the others elect a leader.
   bool heardLately(MemberId member) const;
-  std::vector<std::string> addressesOf(MemberId member) const;  // none: unknown
-  kj::Promise<void> foundClone() { return foundClone_.next(); }  // this one, again at each dial
+  std::vector<std::string> addressesOf(MemberId member) const;
+  // The result is empty if no address is known.
+
+  kj::Promise<void> foundClone() { return foundClone_.next(); }
+  // Resolves when a peer reports that another process runs under this member's id, so that this
+  // process is a clone. That recurs at each dial.
+
   kj::Promise<void> outdated() { return outdated_.addBranch(); }
-  // Resolves when a group of this cluster that this member knows nothing of calls it as one of its own: its data was restored from a
-  // copy made before that group began.
+  // Resolves when a group of this cluster that this member does not know calls it as one of its own
+  // members. This member's data was then restored from a copy made before that group began.
 
   void configure(MemberId self, const Configuration& configuration) override;
   void send(PeerMessage message) override;
@@ -58,11 +74,11 @@ class RpcTransport final : public PeerTransport {
     std::vector<std::string> addresses;
     Backoff backoff;
     Signal dialNow;
-    Channel* channel = nullptr;  // null: not connected
+    Channel* channel = nullptr;  // Null if the link is not connected.
     bool kept = false;
     uint64_t heardMs = 0;
     MachineId machine;
-    uint64_t instance = 0;  // at the other end of the channel
+    uint64_t instance = 0;  // Identifies the process at the other end of the channel.
     uint64_t nextTestDialMs = 0;
     bool cannotDial = false;
     kj::Promise<void> keeping = nullptr, testingDial = nullptr;
@@ -72,7 +88,9 @@ class RpcTransport final : public PeerTransport {
   Task<void> keep(MemberId member, Link& link);
   Task<void> talk(MemberId member, Link& link);
   Task<void> testDial(Link& link);
-  Task<MemberId> identify(capnp::Capability::Client door);  // 0: no member of this group
+  Task<MemberId> identify(capnp::Capability::Client door);
+  // Returns the id of the member behind that endpoint, or 0 if it is no member of this group.
+
   Uuid cluster();
   Channel* channelTo(MemberId member);
 

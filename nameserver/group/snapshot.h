@@ -1,10 +1,12 @@
 #pragma once
-// The metadata as a whole, for a member that is new or behind the start of the leader's log (N9).
+// Raft snapshots, which carry the whole metadata to a member that is new or behind the start of the
+// leader's log (N9).
 //
-// It is a backup (H7) with its position in the log. The member downloads it into a file while it goes on voting with what it has, and
-// then replaces its store and its log by it. README.md has the crash order.
+// A snapshot is a backup (H7) with its log position. The member downloads it into a file while it
+// goes on voting with the state that it has, and then replaces its store and its log with the
+// snapshot. README.md has the crash ordering.
 //
-// Thread: the loop's. The functions throw a sentence if the disk fails or is full.
+// Thread: the loop's. The functions throw an error message if the disk fails or is full.
 
 #include "nameserver/backup/dump.h"
 #include "nameserver/group/roles.h"
@@ -18,7 +20,8 @@ class SnapshotSources {
   ~SnapshotSources() noexcept(false);
   KJ_DISALLOW_COPY(SnapshotSources);
 
-  schema::Group::Snapshot::Client open(MemberId member);  // ends an earlier one of that member
+  schema::Group::Snapshot::Client open(MemberId member);
+  // Ends any earlier transfer to the same member.
 
  private:
   class Source;
@@ -30,23 +33,29 @@ class SnapshotSources {
 };
 
 struct Download {
-  GroupAnswer answer;  // of the leader
+  GroupAnswer answer;  // The leader's reply.
   LogPosition position = {};
 };
 Task<Download> downloadSnapshot(Env& env, capnp::Capability::Client door, MemberInfo self,
                                 uint32_t format);
-// Changes nothing that the member has. Throws DISCONNECTED if the leader goes away.
+// Changes none of the member's existing data. Throws DISCONNECTED if the leader goes away.
 
-Task<void> discardSnapshot(Env& env);  // that was downloaded
+Task<void> discardSnapshot(Env& env);  // Removes a download that has not been accepted.
 
 enum class Replace : uint8_t { DATABASE_AND_LOG, DATABASE };
 Task<void> acceptSnapshot(Env& env, Replace what = Replace::DATABASE_AND_LOG);
-// From here on every start installs the download. REQUIRES: the replicator is closed, and its log is kept exactly if it has the
-// snapshot's last entry. If it lacks that, a quorum without this member has all that this one has ever acknowledged.
-Task<void> acceptAsNewMember(Env& env, MemberId id);  // also makes the file of term and vote anew
+// Accepts the download, so that every start from here on installs it.
+// REQUIRES: the replicator is closed, and the log is kept if and only if it has the snapshot's last
+// entry. If the log lacks that entry, a quorum without this member has everything that this member
+// has ever acknowledged.
+
+Task<void> acceptAsNewMember(Env& env, MemberId id);
+// Accepts the download, and also creates a new file with term and vote.
+
 Task<void> discardAcceptedSnapshot(Env& env);
 
 Task<void> installSnapshot(Env& env, ReplicatorOptions options);
-// The accepted one, if there is any. REQUIRES: there is a file of term and vote, and neither store nor log is open.
+// Installs the accepted snapshot, if there is one.
+// REQUIRES: the file with term and vote exists, and neither the store nor the log is open.
 
 }  // namespace dfs

@@ -1,8 +1,10 @@
 #pragma once
-// The leader's endless pass over the metadata (N13). All members read the same range and sum it at the same entry of the log. Reading
-// alone finds damaged pages, also on a lone name server; a member whose sum differs from the majority's is told so.
+// The leader's endless pass over the metadata (N13). All members read the same range, and compute
+// its digest at the same log entry. Reading alone finds damaged pages, even on a lone name server.
+// A member whose digest differs from the majority's is told so.
 //
-// Thread: the loop's. Owner: Member, across terms; it does nothing while this member follows. Its tasks end before it does.
+// Thread: the loop's. Owner: Member, across terms. This object does nothing while this member
+// follows, and its tasks end before it does.
 
 #include "nameserver/group/roles.h"
 #include "nameserver/group/rpc_transport.h"
@@ -10,14 +12,15 @@
 namespace dfs {
 
 std::optional<uint64_t> majorityDigest(const std::map<MemberId, uint64_t>& digests, size_t members);
-// That of more than half of all members, those that have told none included.
+// Returns the digest that more than half of all `members` have reported, if there is one. Members
+// that have reported none count towards the total.
 
 class StateComparison {
  public:
   StateComparison(Env& env, RaftReplicator& replicator, RpcTransport& transport, StateDigests& own);
   KJ_DISALLOW_COPY(StateComparison);
 
-  void describe(GroupFacts& facts) const;  // its repairs and mismatch
+  void describe(GroupFacts& facts) const;  // Sets the fields `repairs` and `statesDiffer`.
 
  private:
   using Digests = std::map<MemberId, uint64_t>;

@@ -1,7 +1,9 @@
 #pragma once
-// One member's part in comparing the metadata (N13): reads ranges of records, and sums them at a given entry of the log.
+// One member's part in comparing the metadata (N13). It reads ranges of records, and computes their
+// digests at a given log entry.
 //
-// Thread: the loop's. Owner: Member; what it is given outlives it. Its promises may outlive it, and then throw DISCONNECTED.
+// Thread: the loop's. Owner: Member. The constructor's arguments outlive this object. Its promises
+// may outlive it, and then throw DISCONNECTED.
 
 #include "common/async/task.h"
 #include "common/base/env.h"
@@ -11,13 +13,13 @@
 namespace dfs {
 
 struct StatePlace {
-  uint8_t table = 0;  // kKvTablesMax: the end
+  uint8_t table = 0;  // The value kKvTablesMax marks the end of the metadata.
   std::string key = {};
 };
 
 struct RangeDigest {
-  uint64_t digest = 0;  // 0: unknown
-  StatePlace end = {};  // the first record that is not part of it
+  uint64_t digest = 0;  // Zero means unknown.
+  StatePlace end = {};  // The first record after the range.
 };
 
 class StateDigests {
@@ -26,15 +28,16 @@ class StateDigests {
   ~StateDigests() noexcept(false);
   KJ_DISALLOW_COPY(StateDigests);
 
-  void applied(uint64_t index);  // call at the start, and after each entry
+  void applied(uint64_t index);  // Call this at the start, and after each applied entry.
 
-  // As the methods of schema::CheckedPeer.
+  // These implement the methods of schema::CheckedPeer.
   kj::Promise<uint64_t> prefetch(StatePlace from);
   kj::Promise<RangeDigest> digest(StatePlace from, uint64_t index);
   void outvoted(uint64_t index);
   Repair lastRepair;
 
-  const StatePlace& lastPlace() const { return lastPlace_; }  // where a new leader goes on
+  const StatePlace& lastPlace() const { return lastPlace_; }
+  // Returns where this member resumes the pass if it becomes the leader.
 
  private:
   struct Waiter {
@@ -50,7 +53,7 @@ class StateDigests {
   DamageAlarm& alarm_;
   uint64_t applied_ = 0;
   StatePlace lastPlace_;
-  std::optional<Waiter> waiter_;  // a leader asks for one at a time
+  std::optional<Waiter> waiter_;  // A leader asks for one digest at a time.
   kj::Canceler reads_;
 };
 

@@ -1,5 +1,6 @@
 #pragma once
-// The latest recovery generation in which another group is known to have taken this cluster over (N10).
+// The latest recovery generation (`leap`) in which another group is known to have taken over this
+// cluster (N10).
 // PERSISTED as the name of an empty file, `superseded-by-N`.
 //
 // Thread: the loop's. Owner: Member.
@@ -15,7 +16,7 @@ class Supersession {
   explicit Supersession(Disk& disk) : disk_(disk) {}
 
   Task<void> load();
-  void note(uint32_t leap);  // counts at once, and is on the disk soon
+  void note(uint32_t leap);  // Takes effect at once, and is written to disk in the background.
   uint32_t leap() const { return leap_; }
   Task<uint32_t> exceeds(uint32_t own);
 

@@ -1,5 +1,6 @@
 #pragma once
-// The tables of a secure cluster: its authority, machines and invitations (docs/design/security.md). Persisted: see README.md.
+// The tables of a secure cluster: its authority, machines and invitations
+// (docs/design/security.md). Persisted: see README.md.
 //
 // Thread: the loop's. Functions of the store alone; results are copies.
 
@@ -8,11 +9,12 @@
 
 namespace dfs::meta {
 
-inline constexpr size_t kInvitationsMax = 1024;  // used and expired ones make room
+inline constexpr size_t kInvitationsMax = 1024;
+// At this limit, used and expired invitations are dropped to make room.
 
 struct AccessRecord {
   SecurityMode mode = SecurityMode::OPEN;
-  uint64_t version = 0;  // moves with the roster and the authority
+  uint64_t version = 0;  // Rises with each change of the roster or the authority.
   std::string tokenHash = {};
   Certificates authorities = {};
 
@@ -21,7 +23,7 @@ struct AccessRecord {
 };
 
 struct SecretsRecord {
-  // Backups leave it out.
+  // Backups omit this record.
   std::string authority;
   std::string token;
 
@@ -30,14 +32,17 @@ struct SecretsRecord {
 };
 
 struct MachineRecord {
-  Role role = Role::NONE;  // as it joined; NONE: only its revocation is known
+  Role role = Role::NONE;
+  // The role with which the machine joined. NONE means that only its revocation is known.
+
   std::string name;
   Restrictions restrictions;
   Uuid invitation;
   int64_t joinedSec = 0;
   bool revoked = false;
   int64_t revokedSec = 0;
-  Uuid revokedUnder = {};  // the authority at that moment, whose secret a server may know
+  Uuid revokedUnder = {};
+  // The authority at the time of the revocation, whose secret a revoked server may know.
 
   RecordBytes encode() const;
   static MachineRecord decode(Bytes value);
@@ -60,12 +65,14 @@ class AccessTables {
 
   AccessRecord record();
   SecretsRecord secrets();
-  std::optional<Authority> authority();  // none: the cluster is open, or was loaded without it
+  std::optional<Authority> authority();
+  // Returns nothing if the cluster is open, or was loaded from a backup without its authority.
+
   std::optional<MachineRecord> machine(const MachineId& id);
   std::map<MachineId, MachineRecord> machines();
   std::map<Uuid, InvitationRecord> invitations();
   Errno checkEnrollment(const Uuid& invitation, const MachineId& id, int64_t nowSec);
-  // What AccessChange.enroll would answer.
+  // Returns the result that AccessChange.enroll would have.
   Roster roster();
 
  private:
@@ -75,12 +82,13 @@ class AccessTables {
 Errno applyAccessChanges(Context& c, capnp::List<schema::AccessChange>::Reader changes);
 void revokeMachine(Store& store, const MachineId& id, int64_t nowSec);
 void voidInvitations(Store& store);
-bool isSecret(KvTable table, Bytes key);  // that record must not go into a backup
+bool isSecret(KvTable table, Bytes key);  // Returns whether the record must be left out of backups.
 
 void writeAuthority(const Authority& authority, schema::Authority::Builder b);
 
 Authority restoreAuthority(Kv& kv, std::string secret);
-// Closes a loaded backup with the authority of that secret, and makes a new status token; the caller commits. The secret may be the
-// backup's own, a later one of the cluster, or newSecret().
+// Makes a loaded backup a closed cluster under the authority of that secret, and creates a new
+// status token. The caller commits. The secret may be the backup's own, a later one of the cluster,
+// or newSecret().
 
 }  // namespace dfs::meta

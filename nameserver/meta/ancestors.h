@@ -1,5 +1,6 @@
 #pragma once
-// The one walk up the tree, by which a directory inherits settings: quotas, retention rules, mirrors, snapshots and subtrees.
+// The shared walk up the tree, by which a directory inherits settings: quotas, retention rules,
+// mirrors, snapshots and subtrees.
 //
 // Thread: the loop's. The store outlives the walk, and no directory moves during it.
 
@@ -13,15 +14,17 @@
 namespace dfs::meta {
 
 class Ancestors {
-  // A range of the directory itself, then its parent, and so on up to the root. It ends early after one that has no inode.
+  // A range that yields the directory itself, then its parent, and so on up to the root. It ends
+  // early after a directory that has no inode.
  public:
   enum class Removed {
-    FOLLOW,  // a directory in the trash inherits from where it was
-    STOP,    // it inherits nothing
+    FOLLOW,  // A directory in the trash inherits from its former parent.
+    STOP,    // A directory in the trash inherits nothing.
   };
 
-  Ancestors(Store& store, InodeId directory, Removed removed = Removed::FOLLOW)  // zero: empty
+  Ancestors(Store& store, InodeId directory, Removed removed = Removed::FOLLOW)
       : store_(store), at_(directory), removed_(removed) {}
+  // The range is empty if `directory` is zero.
 
   Ancestors begin() const { return *this; }
   static std::default_sentinel_t end() { return {}; }
@@ -41,11 +44,11 @@ class Ancestors {
 };
 
 template <typename T> class Inherited {
-  // A value that follows from a directory and its parent's value, for many directories: each ancestor is visited once.
-  // It does not notice changes of the store.
+  // Caches a value that follows from a directory and its parent's value, so that each ancestor is
+  // visited only once for many directories. The cache does not notice changes of the store.
  public:
   template <typename Derive> T of(Store& store, InodeId directory, Derive derive) {
-    // derive(directory, value of its parent). Above the root, the value is T().
+    // Calls derive(directory, value of its parent). The value above the root is T().
     std::vector<InodeId> unknown;
     T value{};
     for (auto at : Ancestors(store, directory)) {

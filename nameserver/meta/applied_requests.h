@@ -1,6 +1,7 @@
 #pragma once
-// Which requests of an evicted session took effect without its knowledge. Its client asks when it
-// returns, so that it repeats none of them (D5). Persisted from format 11 on; README.md has the record.
+// Records which requests of an evicted session took effect without the client's knowledge. The
+// client asks when it returns, so that it repeats none of them (D5). Persisted from format 11 on;
+// README.md has the record.
 //
 // Thread: the loop's.
 
@@ -10,10 +11,13 @@
 
 namespace dfs::meta {
 
-inline constexpr size_t kEvictedSessionsKept = 4096;  // the latest
+inline constexpr size_t kEvictedSessionsKept = 4096;  // The most recently evicted are kept.
 
-void keepAppliedRequests(Store& store, SessionId session);  // before its answers are erased
+void keepAppliedRequests(Store& store, SessionId session);
+// Call this before the session's stored answers are erased.
+
 std::optional<std::vector<uint64_t>> appliedRequestsOf(Store& store, SessionId session);
-// Their sequence numbers, ascending. None: there is no record, so any may have been applied.
+// Returns the requests' sequence numbers in ascending order. Returns nothing if there is no record,
+// in which case any request may have been applied.
 
 }  // namespace dfs::meta

@@ -27,8 +27,8 @@ enum class Feature : uint8_t {
   READ_ONLY_CHAINS,
   MACHINE_RENAMING,
   FORMAT_IN_VIEW,
-  SHARED_UNITS,  // and holes within blocks
-  MIRRORS,       // and backup jobs
+  SHARED_UNITS,  // Includes holes within blocks.
+  MIRRORS,       // Includes backup jobs.
   PRECONDITIONS,
   COMPACT_BACKUPS,
   STORE_TREE_INDEX,
@@ -38,7 +38,7 @@ enum class Feature : uint8_t {
   ENFORCED_RETENTION,
   DEFAULT_QUOTAS,
   EXPIRY_PACED_BY_DEPTH,
-  STORAGE_CLASSES,  // and policies
+  STORAGE_CLASSES,  // Includes storage policies.
   COLD_DATA,
   OUTAGE_RECORDS,
   SCOPED_CAPABILITIES,

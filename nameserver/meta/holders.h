@@ -1,6 +1,6 @@
 #pragma once
-// The table of who may hold leases and locks (S9), and of who has suspended writes (G17). It only records what the leader says:
-// session/base/holders has the protocol.
+// The table of the sessions that may hold leases and locks (S9), and of those that have suspended
+// writes (G17). It only records what the leader says; session/base/holders has the protocol.
 //
 // Thread: the loop's.
 

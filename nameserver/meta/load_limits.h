@@ -1,5 +1,6 @@
 #pragma once
-// The stored load limits. Persisted: one record under MetaKey::LOAD_LIMITS, absent if there are none.
+// The stored load limits. Persisted: one record under MetaKey::LOAD_LIMITS, absent if there are
+// none.
 //
 // Thread: the loop's.
 
@@ -9,8 +10,10 @@
 namespace dfs::meta {
 
 std::vector<LoadLimit> loadLimitsAt(Store& store, Time now);
-// Those that have not expired: users by uid, then machines by name.
+// Returns the limits that have not expired: first those of users by uid, then those of machines by
+// name.
 
-Errno setLoadLimit(Store& store, const LoadLimit& limit, Time now);  // as in command.capnp
+Errno setLoadLimit(Store& store, const LoadLimit& limit, Time now);
+// command.capnp describes this command.
 
 }  // namespace dfs::meta

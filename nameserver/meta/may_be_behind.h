@@ -1,8 +1,10 @@
 #pragma once
-// A member that, after a restore, may have the newest of its chain or something older than the restored names (H6). It is compared with
-// the others, but the chain does not go on with such members alone.
+// Marks a chain member that, after a restore, may have the chain's newest data, or data that is
+// older than the restored metadata (H6). It is compared with the other members, but the chain does
+// not resume with such members alone.
 //
-// PERSISTED: it is LAST_SERVING, or the chosen one of these, and has this in place of `servedFrom`.
+// PERSISTED: such a member is LAST_SERVING, or has been chosen among those to lead the comparison,
+// and has this value as its `servedFrom`.
 
 #include "common/cluster/view.h"
 

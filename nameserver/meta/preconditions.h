@@ -8,9 +8,10 @@
 namespace dfs::meta {
 
 Outcome<VersionChanges> checkPrecondition(Store& store, schema::Command::Reader command);
-// Before the command; writes nothing. CHANGED, or the inodes that it is about to touch.
+// Call this before the command is applied. It writes nothing. Returns the inodes that the command
+// is about to touch, or fails with CHANGED if the precondition does not hold.
 
 void noteVersions(Store& store, VersionChanges touched, Answer& out);
-// After it has succeeded.
+// Call this after the command has succeeded.
 
 }  // namespace dfs::meta

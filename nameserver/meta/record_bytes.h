@@ -1,7 +1,8 @@
 #pragma once
-// How the fields of a record become bytes, and back: a version, then little-endian numbers and texts with their length.
+// Encodes and decodes the fields of a record. A record is a version byte, followed by little-endian
+// numbers and by texts with a length prefix.
 //
-// Thread: any. A Reader throws where the bytes are no such record.
+// Thread: any. A Reader throws if the bytes are malformed.
 
 #include "nameserver/meta/records.h"
 
@@ -68,7 +69,8 @@ class Reader {
   bool atEnd() const { return left_.size() == 0; }
   void end() { KJ_REQUIRE(left_.size() == 0, "a record is too long", left_.size()); }
   template <typename Record> Record endWith(Record record) {
-    // Its fields may be read within the argument: braces are evaluated from left to right.
+    // The record's fields may be read within the argument, because a braced list is evaluated from
+    // left to right.
     end();
     return record;
   }

@@ -1,12 +1,16 @@
 #pragma once
-// Records that were read or written while one log entry is applied, and that others are absent. The commands of an entry ask for the
-// same few again and again: the cluster's settings and counts, their session, their directory and its ancestors.
+// Caches the records that were read or written while one log entry is applied, and also the absence
+// of records. The commands of an entry ask for the same few again and again: the cluster's settings
+// and counts, their session, and their directory and its ancestors.
 //
-// Thread: the loop's. Owner: a local of StateMachine::apply(). REQUIRES: all writes to the Kv go through it while it is in use.
+// Thread: the loop's. Owner: a local variable of StateMachine::apply().
+// REQUIRES: all writes to the Kv go through the cache while it is in use.
 // Invariants:
-//   1. Every write reaches the Kv at once, so cursors need not know of the cache, and errors are the Kv's.
-//   2. Its answers are those that the Kv would give. Bytes that it returns live until the next put() or erase().
-//   3. Its size is fixed: each key has one slot, and large values are left out.
+//   1. Every write reaches the Kv at once, so cursors need not know of the cache, and errors are
+//      the Kv's.
+//   2. The cache returns what the Kv would return. Returned bytes are valid until the next put() or
+//      erase().
+//   3. The cache has a fixed size, because each key maps to one slot and large values are left out.
 
 #include "common/base/ids.h"
 #include "common/base/kv.h"
@@ -20,7 +24,7 @@
 namespace dfs::meta {
 
 InodeId readFirstParent(KvReader& kv, InodeId ino);
-// The directory of its first link, in the order of keys; zero if it has no name.
+// Returns the directory of the inode's first link in key order, or zero if the inode has no name.
 
 class RecordCache {
  public:
@@ -30,7 +34,7 @@ class RecordCache {
   kj::Maybe<Bytes> get(Table table, Bytes key);
   void put(Table table, Bytes key, const RecordBytes& value);
   bool erase(Table table, Bytes key);
-  InodeId firstParent(InodeId ino);  // as readFirstParent()
+  InodeId firstParent(InodeId ino);  // Returns the same as readFirstParent().
 
  private:
   static constexpr unsigned kSlotBits = 8;
@@ -39,13 +43,13 @@ class RecordCache {
   struct Id {
     uint64_t first = 0, second = 0;
     Table table = Table::META;
-    uint8_t numbers = 0;  // of the key; 0: such keys are not cached
+    uint8_t numbers = 0;  // How many numbers the key has. Zero stands for a key that is not cached.
     bool operator==(const Id&) const = default;
   };
   struct Slot {
     Id id;
     bool present = false;
-    uint64_t lentIn = 0;  // the generation in which `value` was last returned
+    uint64_t lentIn = 0;  // The generation in which `value` was last returned.
     RecordBytes value;
   };
   struct Parent {
@@ -59,7 +63,7 @@ class RecordCache {
   Id beginWrite(Table table, Bytes key);
 
   Kv& kv_;
-  uint64_t generation_ = 1;  // rises with each write
+  uint64_t generation_ = 1;  // Rises with each write.
   std::array<Slot, size_t{1} << kSlotBits> slots_;
   std::array<Parent, 61> parents_;
 };

@@ -1,6 +1,6 @@
 #pragma once
-// Two records from which health warns, so that a new leader goes on warning: the protection that
-// was agreed (H15), and the findings of the block scan (R10). PERSISTED: see README.md.
+// Two records on which health warnings rest, stored so that a new leader goes on warning: the
+// agreed protection (H15), and the findings of the block scan (R10). PERSISTED: see README.md.
 //
 // Thread: the loop's. These are functions of the store alone, and their results are copies.
 
@@ -35,11 +35,11 @@ namespace meta {
 
 Protection agreedProtection(Store& store);
 Errno applySetProtection(Store& store, capnp::List<schema::Protection>::Reader list);
-// NOT_SUP below format 18. INVAL: an entry is malformed or repeated.
+// Fails with NOT_SUP below format 18, and with INVAL if an entry is malformed or repeated.
 
 ScanFindings scanFindings(Store& store);
 Errno applySetFindings(Store& store, schema::Findings::Reader findings);
-// NOT_SUP below format 18.
+// Fails with NOT_SUP below format 18.
 
 }  // namespace meta
 }  // namespace dfs

@@ -2,8 +2,8 @@
 // The part of the file system that a restricted machine may see, and what its fixed user may do
 // there (A14, A16, A17).
 //
-// Thread: the loop's. Owner: a local. It caches directories, so it must not outlive a change of
-// the store.
+// Thread: the loop's. Owner: a local variable. This object caches directories, so it must not
+// outlive a change of the store.
 // PERSISTED: ORPHAN_HOME, see README.md.
 
 #include "common/base/identity.h"
@@ -28,18 +28,25 @@ class Subtree {
   InodeId top() const { return top_; }
 
   Errno reach(InodeId ino);
-  // STALE: it is outside, or gone. ACCESS: the fixed user cannot search the directories above it.
-  bool contains(InodeId ino) { return reach(ino) != Errno::STALE; }
-  bool hides(InodeId directory, Bytes name) const;  // that name would lead outside
-  std::string path(InodeId ino);  // "/a/b" from top(); empty: it has no name inside
+  // Fails with STALE if the inode is outside the subtree or gone, and with ACCESS if the fixed user
+  // cannot search the directories above it.
 
-  // By the inode's own permissions; true without a fixed user. Its owner always may.
+  bool contains(InodeId ino) { return reach(ino) != Errno::STALE; }
+  bool hides(InodeId directory, Bytes name) const;
+  // Returns whether that name would lead outside the subtree.
+
+  std::string path(InodeId ino);
+  // Returns a path from top(), such as "/a/b". It is empty if the inode has no name inside.
+
+  // These three check only the inode's own permissions. They return true if there is no fixed user,
+  // or if that user owns the inode.
   bool maySearch(InodeId ino);
-  bool mayRead(InodeId ino);  // or execute, if it is a file
+  bool mayRead(InodeId ino);  // For a file, the right to execute suffices too.
   bool mayWrite(InodeId ino);
 
   bool isDirectory(InodeId ino);
-  bool isPrivileged(InodeId ino);  // a device, or a file with set-id bits or capabilities
+  bool isPrivileged(InodeId ino);
+  // Returns whether the inode is a device, or a file with set-id bits or capabilities.
 
   BlockRight blockRight(BlockId block, SessionId session,
                         kj::FunctionParam<bool(InodeId)> holdsLease);
@@ -48,13 +55,14 @@ class Subtree {
   enum class Place { OUTSIDE, UNREACHABLE, REACHABLE };
   struct Parent {
     InodeId directory;
-    bool isAncestor = false;  // the directories in between are gone
+    bool isAncestor = false;
+    // `directory` is a higher ancestor, because the directories in between are gone.
   };
 
   Place locate(const meta::Inode& inode);
-  Place placeBelow(InodeId directory);  // of its entries
+  Place placeBelow(InodeId directory);  // Returns the place of the directory's entries.
   Place placeIn(Place below, Parent parent, const meta::Inode& inode) const;
-  Parent lastParent(const meta::Inode& inode);  // of a directory, or of a removed inode
+  Parent lastParent(const meta::Inode& inode);  // The inode is a directory, or has been removed.
   bool permits(meta::Inode inode, uint32_t want);
   bool permits(InodeId ino, uint32_t want);
 
@@ -66,12 +74,15 @@ class Subtree {
 
 namespace meta {
 
-inline constexpr std::string_view kGatewayStateName = ".dfs";  // in the root; it holds the tokens
+inline constexpr std::string_view kGatewayStateName = ".dfs";
+// The name of the directory in the root that holds the gateway's tokens.
 
 struct HomeRecord {
-  // Where an inode lost its last name. It stays until the inode is freed or gets a name.
+  // Records where an inode lost its last name. The record stays until the inode is freed or gets a
+  // name.
   InodeId directory;
-  InodeId subtree;  // the nearest one around that directory, which may be freed first
+  InodeId subtree;
+  // The nearest subtree around `directory`, which may be freed before this inode is.
 
   RecordBytes encode() const;
   static HomeRecord decode(Bytes value);

@@ -1,5 +1,6 @@
 #pragma once
-// The format of the store (common/cluster/versions.h), looked at before anything else is read.
+// Checks and raises the format of the metadata store (common/cluster/versions.h). The format is
+// checked before anything else is read.
 //
 // Thread: the loop's.
 

@@ -1,7 +1,9 @@
 #pragma once
-// Bounds the work of one step of the event loop in very deep trees, where each item costs a walk to the root (L8).
+// Bounds the work of one step of the event loop in very deep trees, where each item costs a walk to
+// the root (L8).
 //
-// Thread: the loop's. Owner: a local of that step, or CommandPacer. Depths are remembered, so after a rename they are estimates.
+// Thread: the loop's. Owner: a local variable of that step, or CommandPacer. Depths are cached, so
+// after a rename they are only estimates.
 // The state machine uses WalkBudget from format 14 on, so its constants are part of that format.
 
 #include "nameserver/meta/ancestors.h"
@@ -14,12 +16,13 @@ namespace dfs::meta {
 
 class WalkBudget {
  public:
-  static constexpr uint32_t kFreeDepth =
-      32;  // the limits on the number of items suffice up to here
+  static constexpr uint32_t kFreeDepth = 32;
+  // Up to this depth, the limits on the number of items suffice.
+
   static constexpr uint64_t kStepsMax = 8192;
 
-  uint32_t depthOf(Store& store, InodeId directory);  // that of the root is 1
-  void spend(Store& store, InodeId directory);        // on one item in that directory
+  uint32_t depthOf(Store& store, InodeId directory);  // The root has depth 1.
+  void spend(Store& store, InodeId directory);  // Charges the walk for one item in that directory.
   bool isSpent() const { return steps_ >= kStepsMax; }
 
  private:
@@ -29,7 +32,8 @@ class WalkBudget {
 };
 
 class CommandPacer {
-  // The same for the commands that a leader has logged and not yet applied. Owner: StateMachine.
+  // Applies a WalkBudget to the commands that a leader has logged and not yet applied. Owner:
+  // StateMachine.
  public:
   explicit CommandPacer(Kv& kv) : kv_(kv) {}
 

@@ -1,5 +1,6 @@
 #pragma once
-// Shapes the append messages of libraft's core so that they fit a frame, a follower's disk and the core's own expectations.
+// Shapes the append messages of libraft's core so that they fit a frame, a follower's disk and the
+// core's own expectations.
 //
 // Thread: any (pure functions).
 
@@ -9,16 +10,20 @@
 namespace dfs {
 
 std::vector<PeerMessage> splitAppend(PeerMessage append);
-// Into messages that each fit a frame. Guard: a configuration is the first entry of its message, or libraft gives it a wrong index.
+// Splits an append into messages that each fit a frame. A configuration always begins a message,
+// because libraft would otherwise give it a wrong index.
 
 bool contradicts(const PeerMessage& append, const RaftLog& log, uint64_t commit);
-// The sender has another entry where this log has a committed one. Raft rules that out, unless disks were restored from older copies.
+// Returns whether the sender has a different entry where this log has a committed one. Raft rules
+// that out, unless disks were restored from older copies.
 
 void trimToCommit(PeerMessage& append, const RaftLog& log, uint64_t commit);
-// Guard: it begins at the follower's commit index at the earliest. libraft would lower that index, or refuse what lies below the cut,
-// which aborts the leader. REQUIRES: the append is not of an earlier term than the follower's.
+// Trims the append so that it begins no earlier than the follower's commit index. Otherwise libraft
+// would lower that index, or refuse entries below the start of the compacted log, which aborts the
+// leader. REQUIRES: the append is not of an earlier term than the follower's.
 
 bool trimToRoom(PeerMessage& append, const RaftLog& log);
-// Drops the entries for which the log has no room; the leader sends them again. True: there were some.
+// Drops the entries for which the log has no room; the leader sends them again. Returns whether any
+// were dropped.
 
 }  // namespace dfs

@@ -1,8 +1,10 @@
 #pragma once
-// Who belongs to the group of name servers. A configuration is an entry of the log, and holds from the moment that it is appended.
+// The membership of the group of name servers. A configuration is a log entry, and takes effect as
+// soon as it is appended.
 //
-// PERSISTED in libraft's encoding. A member's "address" there is lines of text: id, group id, flags (1: tie-breaker), name, status
-// pages, then the addresses. A name server that has never had a peer has the id alone.
+// PERSISTED in libraft's encoding. A member's "address" there consists of lines of text: id, group
+// id, flags (1 marks a tie-breaker), name, address of the status pages, and then the RPC addresses.
+// A name server that has never had a peer stores only its id.
 // Thread: any; values only.
 
 #include "common/base/kv.h"
@@ -14,7 +16,7 @@
 
 namespace dfs {
 
-using MemberId = uint64_t;  // 0: nobody
+using MemberId = uint64_t;  // Zero means no member.
 
 struct MemberInfo {
   MemberId id = 0;
@@ -29,22 +31,28 @@ MemberInfo fromWire(schema::GroupMember::Reader r);
 void toWire(const MemberInfo& member, schema::GroupMember::Builder b);
 
 struct Configuration {
-  uint64_t group =
-      0;  // random; members of different groups do not talk. 0: it has never had a peer
-  std::vector<MemberInfo> members = {};  // in order of joining
+  uint64_t group = 0;
+  // A random id. Members of different groups do not talk to each other. Zero means that this name
+  // server has never had a peer.
+
+  std::vector<MemberInfo> members = {};  // In order of joining.
   bool operator==(const Configuration&) const = default;
 
-  const MemberInfo* find(MemberId id) const;  // null: no member
+  const MemberInfo* find(MemberId id) const;  // Returns null if there is no such member.
   size_t voters() const;
   size_t quorum() const { return voters() / 2 + 1; }
   bool isSoleVoter(MemberId id) const;
-  Configuration with(const MemberInfo& member) const;  // added, or replaced by its id
+  Configuration with(const MemberInfo& member) const;
+  // Returns a copy in which `member` is added, or replaces the member with the same id.
+
   Configuration without(MemberId id) const;
 };
 
 kj::Array<kj::byte> encode(const Configuration& configuration);
-// Empty if it is larger than kConfigurationBytesMax. REQUIRES: no text has a line break.
+// Returns an empty array if the encoding is larger than kConfigurationBytesMax.
+// REQUIRES: no text has a line break.
+
 Configuration decodeConfiguration(Bytes bytes);
-// Without members if the bytes are no configuration.
+// Returns a configuration without members if the bytes are malformed.
 
 }  // namespace dfs

@@ -1,13 +1,16 @@
 #pragma once
-// The cluster's clock (O4): the median of the members' clocks, so that no single wrong one dates files or expires history.
+// The cluster's clock (O4). It is the median of the members' clocks, so that no single wrong clock
+// dates files or expires history.
 //
-// Followers continue the time that the leader tells them. A leader goes on from there, and moves only as far as it must to lie between
-// the two middle clocks that it hears. So with two clocks that disagree, the old leader's time is continued.
+// Followers extrapolate the time that the leader tells them. A new leader continues from there, and
+// adjusts the time only as far as needed to lie between the two middle clocks that it hears. So if
+// there are two clocks that disagree, the old leader's time continues.
 //
 // Thread: the loop's. Owner: RaftReplicator.
 // Invariants:
-//   1. With no other clock to hear, it is this machine's clock.
-//   2. Otherwise it never goes back but runs at half speed, unless it was over a minute ahead: then most clocks had been wrong.
+//   1. If no other clock is heard, this is the machine's own clock.
+//   2. Otherwise the clock never goes back, but runs at half speed instead. The exception is a
+//      clock that is over a minute ahead, which means that most clocks had been wrong.
 
 #include "common/base/env.h"
 #include "nameserver/raft/configuration.h"
@@ -22,7 +25,7 @@ class GroupClock final : public Clock {
   KJ_DISALLOW_COPY(GroupClock);
 
   void follow(const Time& leaders);
-  void notBefore(const Time& time);  // of a command that was applied
+  void notBefore(const Time& time);  // Takes the time of a command that was applied.
   void hear(MemberId member, const Time& itsClock);
 
   kj::Timer& timer() override { return own_.timer(); }
@@ -32,13 +35,13 @@ class GroupClock final : public Clock {
  private:
   struct Reading {
     int64_t ns = 0;    // since 1970
-    int64_t atNs = 0;  // of the timer
+    int64_t atNs = 0;  // The timer's value when the reading was taken.
     int64_t continuedTo(int64_t nowNs) const { return ns + (nowNs - atNs); }
   };
   int64_t timerNs();
 
   Clock& own_;
-  Reading last_;  // ns 0: nothing is known
+  Reading last_;  // If its `ns` is 0, nothing is known.
   std::map<MemberId, Reading> others_;
 };
 

@@ -1,5 +1,6 @@
 #pragma once
-// How much of the log the leader keeps for members that are behind, so that they need no snapshot, or no second one.
+// Decides how much of the log the leader keeps for members that are behind, so that they need no
+// snapshot, or no second snapshot.
 //
 // Thread: the loop's. Owner: RaftReplicator.
 
@@ -14,14 +15,15 @@ namespace dfs {
 class LogRetention {
  public:
   void snapshotTaken(MemberId member, uint64_t index, uint64_t nowMs) {
-    // Again with each piece: the member will go on from the last.
+    // Call this again with each piece that is sent, since the member will continue from the index
+    // of the last piece.
     snapshots_[member] = {index, nowMs + kLoadMs};
   }
   bool resyncs(MemberId member) const { return snapshots_.contains(member); }
   bool anyResyncs() const { return !snapshots_.empty(); }
 
   void lead(std::map<MemberId, uint64_t> matchIndexes) {
-    // Of the other members; call again whenever they change.
+    // Takes the match indexes of the other members. Call this again whenever they change.
     matchIndexes_ = std::move(matchIndexes);
   }
   void stopLeading() {
@@ -31,7 +33,8 @@ class LogRetention {
   void follow(uint64_t leaderKeepsFrom) { leaderKeepsFrom_ = leaderKeepsFrom; }
 
   uint64_t keepFrom(uint64_t nowMs) {
-    // The entries above it are still needed. Followers keep what the leader keeps: one of them will be the next.
+    // Returns the index above which entries are still needed. Followers keep what the leader keeps,
+    // because one of them will be the next leader.
     if (!matchIndexes_) return leaderKeepsFrom_;
     auto acknowledged = *matchIndexes_;
     std::erase_if(snapshots_, [&](auto& one) {
@@ -46,13 +49,13 @@ class LogRetention {
   }
 
  private:
-  static constexpr uint64_t kLoadMs = 6 * 3'600'000;  // enough for a billion files
+  static constexpr uint64_t kLoadMs = 6 * 3'600'000;  // Enough time to load a billion files.
   struct Snapshot {
     uint64_t index;
     uint64_t untilMs;
   };
   std::map<MemberId, Snapshot> snapshots_;
-  std::optional<std::map<MemberId, uint64_t>> matchIndexes_;  // while this member leads
+  std::optional<std::map<MemberId, uint64_t>> matchIndexes_;  // Set while this member leads.
   uint64_t leaderKeepsFrom_ = 0;
 };
 

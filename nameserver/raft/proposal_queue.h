@@ -1,6 +1,7 @@
 #pragma once
-// The leader's proposals, from arrival to outcome. A proposal is *queued* until it is batched into a log entry, and *in flight* until
-// that entry is applied. The queue does no I/O: its owner decides when to take a batch.
+// The leader's proposals, from arrival to outcome. A proposal is *queued* until it is batched into
+// a log entry, and *in flight* until that entry is applied. The queue does no I/O: its owner
+// decides when to take a batch.
 //
 // Thread: the loop's. Owner: RaftReplicator.
 // Invariants:
@@ -25,12 +26,12 @@ class ProposalQueue {
   struct Proposal {
     CommandMessage command;
     Durable when;
-    size_t bytes;    // at most, within an entry
-    bool needsRoom;  // it may not use the disk's reserve (R5)
+    size_t bytes;    // An upper bound on the command's size within an entry.
+    bool needsRoom;  // The command may not use the disk's reserve (R5).
   };
   struct Batch {
-    kj::Array<kj::byte> body;  // a framed schema::Entry
-    Durable when;              // NOW if any of its commands asks for that, else SOON
+    kj::Array<kj::byte> body;  // A framed schema::Entry.
+    Durable when;  // NOW if any of the batch's commands asks for that, and otherwise SOON.
   };
 
   ProposalQueue(size_t entryBytesMax, size_t queuedMax)
@@ -38,22 +39,28 @@ class ProposalQueue {
   KJ_DISALLOW_COPY(ProposalQueue);
 
   // Queued proposals.
-  Proposal prepare(CommandMessage command, Durable when) const;  // throws if it fits no entry
-  kj::Promise<OutcomeMessage> push(Proposal proposal);           // OVERLOADED if full()
+  Proposal prepare(CommandMessage command, Durable when) const;
+  // Throws if the command is too large for an entry.
+
+  kj::Promise<OutcomeMessage> push(Proposal proposal);  // Throws OVERLOADED if full().
   bool empty() const { return queued_.empty(); }
   bool full() const { return queued_.size() >= queuedMax_; }
   bool anyNeedsRoom() const { return needingRoom_ > 0; }
-  void refuseNeedingRoom();  // their outcome is NO_SPACE
-  void refuseQueued();       // likewise
+  void refuseNeedingRoom();  // Gives the queued proposals that need room the outcome NO_SPACE.
+  void refuseQueued();       // Gives all queued proposals the outcome NO_SPACE.
   void rejectQueued(const kj::Exception& reason);
 
   // Proposals in flight, by log index.
   using AdmitsMore = std::function<bool(schema::Command::Reader taken)>;
   Batch takeBatch(uint64_t index, const AdmitsMore& admitsMore = {});
-  // The oldest queued proposals, as many as fit into one entry. The caller appends it at `index`.
-  void addWaiter(uint64_t index, Waiter waiter);  // for a configuration change
+  // Takes the oldest queued proposals, as many as fit into one entry. The caller must append that
+  // entry at `index`.
+
+  void addWaiter(uint64_t index, Waiter waiter);  // Used for a configuration change.
   kj::Vector<Waiter> takeWaiters(uint64_t index);
-  // In the order of the entry's commands. Empty if it was not proposed here, or they were rejected.
+  // Returns the waiters in the order of the entry's commands. There are none if the entry was not
+  // proposed here, or if its waiters were rejected.
+
   void rejectInFlight(uint64_t fromIndex, const kj::Exception& reason);
 
  private:
@@ -66,7 +73,7 @@ class ProposalQueue {
   const size_t entryBytesMax_;
   const size_t queuedMax_;
   std::deque<Queued> queued_;
-  size_t needingRoom_ = 0;  // of queued_
+  size_t needingRoom_ = 0;  // Counts the proposals in queued_ that need room.
   std::map<uint64_t, kj::Vector<Waiter>> inFlight_;
 };
 

@@ -1,7 +1,8 @@
 #pragma once
-// Runs the leader's upkeep that no client waits for: trimming, reaping, expiry, counting, and scheduled snapshots.
+// Runs the leader's upkeep that no client waits for: trimming, reaping, expiry, counting, and
+// scheduled snapshots.
 //
-// Thread: the loop's. Owner: Leader, for one term; what it is given outlives it.
+// Thread: the loop's. Owner: Leader, for one term. The constructor's arguments outlive this object.
 // Invariant: nothing runs in the grace period (S5), and clients get at least half of the time.
 
 #include "nameserver/session/quotas/quota_service.h"
@@ -27,10 +28,13 @@ class BackgroundWork final : private kj::TaskSet::ErrorHandler {
   BackgroundWork(Clock& clock, const Parts& parts, OldDataMeter& oldData);
   KJ_DISALLOW_COPY(BackgroundWork);
 
-  kj::Promise<void> failed() { return failed_.addBranch(); }  // throws; the process must end
+  kj::Promise<void> failed() { return failed_.addBranch(); }
+  // Throws if any upkeep fails, after which the process must end.
 
  private:
-  Task<void> repeat(kj::Function<kj::Promise<bool>()> step);  // true: there is more to do
+  Task<void> repeat(kj::Function<kj::Promise<bool>()> step);
+  // `step` yields true if there is more to do.
+
   void taskFailed(kj::Exception&& exception) override;
 
   Clock& clock_;

@@ -1,8 +1,9 @@
 #pragma once
-// Lists the stores that report fragments, and writes what stripe_planner.h plans (Z8).
+// Adds the stores that report fragments to their stripes, and writes what stripe_planner.h plans
+// (Z8).
 //
-// Thread: the loop's. Owner: ChainController. The arguments of each task outlive it. It throws if a
-// write fails.
+// Thread: the loop's. Owner: ChainController. The arguments of each task outlive the task. A task
+// throws if a write fails.
 
 #include "nameserver/cluster/store_admission.h"
 #include "nameserver/cluster/stripes/stripe_planner.h"
@@ -14,19 +15,25 @@ class StripeDriver {
   explicit StripeDriver(StepContext& context) : c_(context) {}
   KJ_DISALLOW_COPY(StripeDriver);
 
-  void want(StripeId id);                      // as Cluster::wantStripe()
-  Task<void> admit(const Arrivals& arrivals);  // before their registrations are answered (H6)
-  Task<void> distrustOlderDisks(const Arrivals& arrivals);  // likewise; they have old seals (Z9)
+  void want(StripeId id);  // Implements Cluster::wantStripe().
+  Task<void> admit(const Arrivals& arrivals);
+  // After a restore, adds the arriving stores to the stripes of which they have fragments (H6).
+  // Call this before their registrations are answered.
+
+  Task<void> distrustOlderDisks(const Arrivals& arrivals);
+  // Marks arriving stores with outdated disks as stale, because their seals may be old (Z9). Call
+  // this too before their registrations are answered.
+
   Task<Healing> run(StoreSummaries& stores);
-  // Tells the work that is left, and sets each store's `fragmentBytesComing`.
-  Task<StripePlan> plan(StoreSummaries& stores);  // likewise, and writes nothing
+  // Returns the work that is left, and sets each store's `fragmentBytesComing`.
+  Task<StripePlan> plan(StoreSummaries& stores);  // Like run(), but writes nothing.
   const StripeSurvey& survey() const { return survey_; }
 
  private:
   struct Wish {
     uint64_t lastMs = 0, untilMs = 0;  // bootMs
   };
-  using Edits = std::map<ChainId, ChainInfo>;  // each with its next epoch
+  using Edits = std::map<ChainId, ChainInfo>;  // Each chain already has its next epoch.
 
   ChainInfo& edit(Edits& edits, ChainId id, NodeId finder);
   bool isUnlisted(const Edits& edits, NodeId node, const StripePosition& held) const;

@@ -1,17 +1,19 @@
 #pragma once
-// Which stripes are made, changed and removed (Z8). As with healing.h, no move is remembered, so
-// each goes on under whichever name server leads.
+// Plans which stripes are created, changed and removed (Z8). As with healing.h, no move is
+// remembered, so each continues under whichever name server leads.
 //
-// A position gets another target, in this order: for one that is missing, lost, leaving or cannot be
-// filled, in the least redundant stripes first; to spread the stripe or to reach its class; to even
-// out how full the stores are. An empty stripe is not healed, but removed and made anew.
+// A position gets a new target for these reasons, in order of priority. First, its target is
+// missing, lost, leaving or cannot be filled; the least redundant stripes go first. Second, the
+// move spreads the stripe or brings it to its class. Third, the move balances how full the stores
+// are. An empty stripe is not healed, but removed and created again.
 //
-// Invariants, beside those of stripe_rules.h and stripe_stores.h:
-//   1. Targets are added only while the chain serves and k positions are within reach.
-//   2. A store gets kChainsComingMax degraded positions at a time, and as many others.
-//   3. Without need only one position of a sound stripe moves, and none while its chain resyncs.
-//   4. A move is taken back only if its target fails, or for a FILLING source, which has returned or
-//      is no longer drained. No move that evens out begins at such a store.
+// Invariants, besides those of stripe_rules.h and stripe_stores.h:
+//   1. Targets are added only while the chain serves and k positions are reachable.
+//   2. At a time, a store receives at most kChainsComingMax degraded positions, and as many others.
+//   3. Optional moves affect only one position of a sound stripe at a time, and none while its
+//      chain resyncs.
+//   4. A move is reversed only if its target fails, or in favour of a FILLING source, which has
+//      returned or whose drain was cancelled. No balancing move begins at such a store.
 
 #include "nameserver/cluster/stripes/stripe_survey.h"
 
@@ -19,24 +21,29 @@ namespace dfs {
 
 struct StripeWishes {
   std::set<StripeId> wanted = {};
-  bool areComplete = true;  // false: a new leader may not have heard of all yet
-  uint64_t round = 0;       // differs from plan to plan
+  bool areComplete = true;
+  // False while a new leader may not have heard of all wanted stripes yet.
+
+  uint64_t round = 0;  // Differs from plan to plan.
   Horizon horizon = Horizon::NEXT_STEP;
 };
 
 struct StripePlan {
-  Healing healing;  // its `lacking` is unused
+  Healing healing;  // Its field `lacking` is unused.
   bool recoversManifests = false;
-  std::map<NodeId, int64_t> bytesComing;  // as in StoreSummary
-  StripeSurvey survey;                    // before the changes
+  std::map<NodeId, int64_t> bytesComing;  // The values for StoreSummary::fragmentBytesComing.
+  StripeSurvey survey;                    // Describes the stripes before the changes.
 };
 
 StripePlan planStripes(const View& view, const StoreSummaries& stores, const StripeWishes& wishes,
                        SoundStripes& sound);
-// REQUIRES: all members are in the view, and each live store is listed for what it reports.
+// REQUIRES: all members are in the view, and each live store is a member of every position for
+// which it reports fragments.
+
 Task<StripePlan> planStripesInSlices(const View& view, const StoreSummaries& stores,
                                      const StripeWishes& wishes, SoundStripes& sound,
                                      WorkBudget& budget);
-// REQUIRES: the arguments outlive it, and the view's stores and chains do not change meanwhile.
+// REQUIRES: the arguments outlive the task, and the view's stores and chains do not change
+// meanwhile.
 
 }  // namespace dfs

@@ -1,11 +1,14 @@
 #pragma once
-// The latest changes that this name server has applied, in memory (I1). It is no part of the replicated state.
+// An in-memory log of the latest changes that this name server has applied (I1). It is not part of
+// the replicated state.
 //
 // Thread: the loop's. Owner: Member; the state machine appends, and the leader's sessions read.
 // Invariants:
-//   1. It has every change at or after start(), in order. Every server gives a change the same position.
-//   2. For each of these it can tell where a directory was and who could list it: formerly(), or else the store.
-//   3. It stays within its size, and drops the oldest changes for that.
+//   1. The log has every change at or after start(), in order. Every server gives a change the same
+//      position.
+//   2. For each of these changes, formerly() or else the store tells where a directory was at that
+//      time and who could list it.
+//   3. The log stays within its size by dropping the oldest changes.
 
 #include "common/async/waiting.h"
 #include "common/cluster/change.h"
@@ -21,7 +24,7 @@ namespace dfs {
 inline constexpr size_t kChangeLogBytes = 32U << 20;
 
 struct DirectoryState {
-  InodeId parent;  // 0: it is the root
+  InodeId parent;  // Zero for the root.
   std::string name;
   Guarded guard{};
   Acl acl;
@@ -30,7 +33,7 @@ struct DirectoryState {
 class ChangeLog {
  public:
   struct Record {
-    // A Change, packed.
+    // A Change in compact form.
     uint64_t index = 0;
     uint32_t ordinal = 0;
     Change::Kind kind{};
@@ -40,8 +43,8 @@ class ChangeLog {
     bool isGone = false, isOtherGone = false;
     uint8_t nameBytes = 0;
     SessionId sender;
-    kj::TimePoint at = kj::origin<kj::TimePoint>();  // no earlier than it happened
-    std::string names;                               // the new one, then the old one
+    kj::TimePoint at = kj::origin<kj::TimePoint>();  // Never earlier than the change happened.
+    std::string names;                               // The new name, followed by the old name.
 
     ChangePosition position() const { return {index, ordinal}; }
     Change unpack(kj::TimePoint now) const;
@@ -52,25 +55,35 @@ class ChangeLog {
   KJ_DISALLOW_COPY(ChangeLog);
 
   // --- for the state machine
-  void startAfter(uint64_t appliedIndex) { start_ = end_ = {appliedIndex + 1, 0}; }  // once, first
+  void startAfter(uint64_t appliedIndex) { start_ = end_ = {appliedIndex + 1, 0}; }
+  // Call this once, before anything else.
+
   void beginEntry(uint64_t index) { end_ = {index, 0}; }
   void endEntry(uint64_t index);
-  void keepFormer(InodeId directory, DirectoryState state);  // before the change that ends it
-  void add(const Change& change, SessionId sender);          // `next` is ignored
+  void keepFormer(InodeId directory, DirectoryState state);
+  // Saves the directory's state. Call this before adding the change that ends that state.
 
-  // --- for readers. Records are numbered in this process; any append may drop some.
+  void add(const Change& change, SessionId sender);  // Ignores `change.next`.
+
+  // --- for readers. Record numbers are local to this process, and any append may drop old records.
   ChangePosition start() const { return start_; }
   ChangePosition end() const { return end_; }
-  uint64_t numberAt(ChangePosition position) const;  // of the first record at or after it
+  uint64_t numberAt(ChangePosition position) const;
+  // Returns the number of the first record at or after that position.
+
   uint64_t endNumber() const { return firstNumber_ + records_.size(); }
   const Record& at(uint64_t number) const { return records_[number - firstNumber_]; }
   const DirectoryState* formerly(InodeId directory, uint64_t number) const;
-  // As it was just before that record. Null: as the store has it.
+  // Returns the directory's state just before the record `number`, or null if the directory has not
+  // changed since, so that the store has its state.
+
   kj::Promise<void> grown() { return grown_.next(); }
   kj::TimePoint now() const { return timer_.now(); }
 
  private:
-  using FormerKey = std::pair<InodeId, uint64_t>;  // the number of the first record after its end
+  using FormerKey = std::pair<InodeId, uint64_t>;
+  // A directory, and the number of the record that ended the saved state.
+
   using Formers = std::map<FormerKey, DirectoryState>;
 
   void dropOldest();

@@ -1,7 +1,9 @@
 #pragma once
-// One page of the change feed for one subscriber: selects records of the ChangeLog, and hides what the subscriber may not see (I2, I3).
+// Reads one page of the change feed for one subscriber. It selects records of the ChangeLog, and
+// hides what the subscriber may not see (I2, I3).
 //
-// Thread: the loop's. Owner: a local, which must not be kept across a wait. The arguments outlive it.
+// Thread: the loop's. Owner: a local variable, which must not be kept across a wait. The
+// constructor's arguments outlive it.
 
 #include "nameserver/meta/changes/directory_sights.h"
 #include "nameserver/meta/queries.h"
@@ -23,8 +25,8 @@ class ChangeReader {
   struct Request {
     const Subscription& subscription;
     std::optional<Restrictions> restrictions = {};
-    std::optional<Rights> user = {};  // if set, there is one tree, and changes have paths
-    InodeId root = kRootInode;        // of that user's paths
+    std::optional<Rights> user = {};  // If set, there is exactly one tree, and changes have paths.
+    InodeId root = kRootInode;        // The directory at which that user's paths start.
     std::vector<SessionId> ownSessions = {};
   };
   struct Page {
@@ -36,9 +38,12 @@ class ChangeReader {
   KJ_DISALLOW_COPY(ChangeReader);
 
   Page read(ChangePosition from);
-  // Its size and work are bounded, so it may be empty before the log's end. REQUIRES: the log has that position.
-  Errno
-  checkTree();  // with paths, today. NO_ENT: it is gone or outside. ACCESS: the user cannot list it
+  // A page's size and work are bounded, so it may be empty even before the log's end.
+  // REQUIRES: the log has the position `from`.
+
+  Errno checkTree();
+  // Checks the current state of the one tree of a request with paths. Fails with NO_ENT if the tree
+  // is gone or outside the subscriber's subtree, and with ACCESS if the user cannot list it.
 
  private:
   using Record = ChangeLog::Record;
@@ -46,12 +51,17 @@ class ChangeReader {
   InodeId tree() const { return *request_.subscription.trees.begin(); }
   bool isSubscribed(const Record& record);
   void addByInode(const Record& record);
-  bool addByPath(const Record& record, uint64_t number);  // false: the tree has left its place
+  bool addByPath(const Record& record, uint64_t number);
+  // Returns false if the tree has been moved or removed.
+
   void addMove(const Change& move, uint64_t number);
   void addArrival(const Change::Subject& subject, const std::string& path, uint64_t number);
-  std::optional<std::string> pathOf(const Change::Place& place);  // none: it is hidden
-  bool isListable(InodeId directory,
-                  uint64_t number);  // before that record, whatever is true today
+  std::optional<std::string> pathOf(const Change::Place& place);
+  // Returns nothing if the name is hidden from the subscriber.
+
+  bool isListable(InodeId directory, uint64_t number);
+  // Judges by the state just before the record `number`, whatever the current state is.
+
   void add(Change::Kind kind, const Change::Subject& subject, std::string path);
 
   Queries& queries_;

@@ -8,15 +8,21 @@
 
 namespace dfs::meta {
 
-bool isEnforced(Store& store, InodeId directory);  // its own rule
+bool isEnforced(Store& store, InodeId directory);  // Considers only the directory's own rule.
 void setEnforced(Store& store, InodeId directory, bool enforced);
 
-using EnforcerCache = Inherited<InodeId>;  // valid until a directory moves or a mark is set
-InodeId enforcerOf(Store& store, InodeId directory, EnforcerCache* cache = nullptr);
-// The nearest directory at or above it with an enforced rule; 0: none.
-InodeId enforcerAbove(Store& store, InodeId directory);  // not the directory itself
+using EnforcerCache = Inherited<InodeId>;
+// It is valid until a directory moves or a rule is marked as enforced.
 
-bool touchesEnforcedRule(Store& store, InodeId directory);  // one applies to some of its tree
+InodeId enforcerOf(Store& store, InodeId directory, EnforcerCache* cache = nullptr);
+// Returns the nearest directory at or above `directory` with an enforced rule, or 0 if there is
+// none.
+
+InodeId enforcerAbove(Store& store, InodeId directory);
+// Like enforcerOf(), but excludes the directory itself.
+
+bool touchesEnforcedRule(Store& store, InodeId directory);
+// Returns whether an enforced rule applies to any part of the directory's tree.
 
 inline bool keepsMore(const KeepRecord& rule, const KeepRecord& limit) {
   return rule.days > limit.days || (rule.days != 0 && rule.minAgeSec < limit.minAgeSec);

@@ -1,5 +1,5 @@
 #pragma once
-// What the entries of history cost, and whose they are.
+// Measures the space that history entries take, by owner.
 //
 // Thread: the loop's. Functions of the store alone.
 
@@ -10,17 +10,21 @@
 
 namespace dfs::meta {
 
-InodeId directoryOfEntry(Store& store, const PastItem& item);  // of a version: that of its file
-bool freesInode(Store& store, const PastItem& item, const Inode& inode);  // when it expires
+InodeId directoryOfEntry(Store& store, const PastItem& item);
+// For an old version of a file's contents, returns the file's directory.
+
+bool freesInode(Store& store, const PastItem& item, const Inode& inode);
+// Returns whether the entry's expiry would free the inode.
 
 struct HistoryUsagePiece {
-  std::map<uint32_t, Usage> owners;  // by the uid of the file; `inodes` counts entries
-  std::string next;                  // the cursor of the next piece; empty: this is the last
+  std::map<uint32_t, Usage> owners;  // Keyed by the file's uid. `inodes` counts entries.
+  std::string next;                  // The cursor for the next piece. Empty if this is the last.
 };
 
 Outcome<HistoryUsagePiece> historyUsage(Store& store, InodeId top, Bytes cursor,
                                         const std::map<InodeId, uint64_t>& sharedBytes);
-// Of the entries below that directory, among a bounded number of all. INVAL: it is no such cursor.
-// sharedBytes: what is left out of each file, because it counts elsewhere.
+// Examines a bounded number of all entries, and sums those below `top`. `sharedBytes` has the bytes
+// to leave out of each file because they count elsewhere. Fails with INVAL if the cursor is
+// malformed.
 
 }  // namespace dfs::meta

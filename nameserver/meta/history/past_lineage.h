@@ -12,20 +12,22 @@
 namespace dfs::meta {
 
 PastItem documentName(Store& store, InodeId ino);
-// Its last name; or the one from which it was moved aside for a new version, and then deleted.
-// REQUIRES: a name or an entry holds it.
+// Returns the inode's last name. If the inode was moved aside for a new version and then deleted,
+// returns the name from which it was moved. REQUIRES: a name or an entry references the inode.
 
 std::vector<PastItem> laterVersions(Store& store, const PastItem& name);
-// The names of what has succeeded this ended one. Bounded: of a long sequence, the first few and the
-// newest.
+// Returns the names of the inodes that have succeeded the ended name `name`. The result is bounded,
+// so of a long sequence it has only the first few and the newest.
 
 void eachEntryOfDocument(Store& store, InodeId directory, const std::string& name,
                          kj::FunctionParam<bool(const PastItem&)> visit);
-// Until `visit` returns false. An entry comes before those by which it was found, so a purge can stop
-// anywhere and start again. It may come more than once.
+// Visits the document's entries until `visit` returns false. An entry comes before the entries
+// through which it was found, so a purge can stop anywhere and start again. An entry may be visited
+// more than once.
 
 std::optional<PastItem> lastEndedBefore(Store& store, InodeId directory, const std::string& name,
                                         uint64_t before);
-std::vector<std::string> editorCopiesOf(const std::string& name);  // its backup and swap files
+std::vector<std::string> editorCopiesOf(const std::string& name);
+// Returns the names that editors give to backup and swap files of that file.
 
 }  // namespace dfs::meta

@@ -1,7 +1,9 @@
 #pragma once
-// Questions about the past, with its times (past.h). namespace.capnp says what the calls of the same names answer.
+// Queries of history, with times as in past.h. namespace.capnp describes the results under the RPCs
+// of the same names.
 //
-// Thread: the loop's. Owner: a local. As in Queries, results are copies and linearizability is the caller's work.
+// Thread: the loop's. Owner: a local variable. As in Queries, results are copies, and the caller
+// must ensure linearizability.
 
 #include "nameserver/meta/history/past.h"
 #include "nameserver/meta/queries.h"
@@ -10,8 +12,10 @@
 namespace dfs {
 
 struct PastInode {
-  InodeAttr
-      attr;  // of the inode that has these contents; its mode is what today's rights leave (P5)
+  InodeAttr attr;
+  // The attributes of the inode that has these contents. The mode is reduced by what current
+  // permissions deny (P5).
+
   bool kept = false;
   std::string target;
 };
@@ -28,7 +32,7 @@ struct PastListing {
 
 struct PastVersion {
   std::string path;
-  meta::PastItem item;  // of its name, with the times and the ending of this version
+  meta::PastItem item;  // The entry of the name, with the times and the ending of this version.
   InodeAttr attr;
   std::string movedTo = {};  // as in schema::PastEntry
 };
@@ -43,10 +47,10 @@ class PastQueries {
  public:
   explicit PastQueries(Kv& kv, std::optional<Subtree> within = std::nullopt)
       : store_(kv), within_(kj::mv(within)) {}
-  // within: whatever lies outside it is absent from every answer (A16).
+  // If `within` is set, whatever lies outside that subtree is absent from every result (A16).
 
   meta::PastSums sums() { return store_.past(); }
-  Outcome<meta::Rule> rule(InodeId directory);  // STALE, NOT_DIR
+  Outcome<meta::Rule> rule(InodeId directory);  // Fails with STALE or NOT_DIR.
   Outcome<bool> wouldChange(schema::Credentials::Reader by, schema::SetKeeping::Reader set);
   bool expiryIsDue(uint64_t now) { return meta::expiryIsDue(store_, now); }
   bool holds(InodeId ino) { return meta::holderOf(store_, ino).has_value(); }
@@ -57,15 +61,18 @@ class PastQueries {
   Outcome<PastListing> readdirAt(InodeId directory, uint64_t at, uint64_t cookie,
                                  uint32_t entriesMax, InodeId root = {});
   bool mayOpen(InodeId directory, Bytes name, uint64_t at, const Rights& user, InodeId root);
-  // By the rule of past_rights.h; `name` as for `opener` in namespace.capnp. True if it is not there.
+  // Applies the permission rule of past_rights.h. `name` has the same meaning as with `opener` in
+  // namespace.capnp. Returns true if the name did not exist.
+
   std::vector<meta::XattrRecord> xattrs(const PastInode& inode);
 
   // past_lists.cc: across times, by path
   Outcome<std::vector<PastVersion>> versions(schema::PastScope::Reader scope);
   Outcome<PastPiece> deleted(schema::PastScope::Reader scope, bool recursive, Bytes cursor);
   Outcome<PastPiece> purgeable(schema::PastScope::Reader scope, Bytes cursor);
-  // At most kPastPerCommandMax, with nothing but their items.
-  std::string lastPath(InodeId ino);  // of what only the past has, for people; empty: none
+  // Returns at most kPastPerCommandMax versions, in which only the field `item` is set.
+  std::string lastPath(InodeId ino);
+  // Returns, for messages, the last path of an inode that only history has. Empty if it has none.
 
  private:
   bool fixedUserMayOpen(InodeId directory, std::string_view name, uint64_t at);

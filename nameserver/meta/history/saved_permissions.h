@@ -12,31 +12,38 @@
 namespace dfs::meta {
 
 struct Permissions {
-  // Of one inode.
+  // The permissions of one inode.
   InodeId ino;
   Kind kind = Kind::NONE;
   uint32_t mode = 0, uid = 0, gid = 0, formerUid = 0;
   Acl acl;
-  bool isAncestor = false;  // of the file in question, rather than that file or a version of it
+  bool isAncestor = false;
+  // The inode is an ancestor of the file in question, rather than that file or a version of it.
+
   bool isUnknown = false;
-  uint64_t from = 0, until = 0;  // when they applied, where that matters
+  uint64_t from = 0, until = 0;
+  // The interval in which these permissions applied, where that matters.
 
   static Permissions of(const Inode& inode, Acl acl);
   static Permissions of(Store& store, const Inode& inode);
   static Permissions unknown(Kind kind, uint32_t owner);
 
-  bool allow(const Rights& user, uint32_t want) const;  // always the owner, who could change them
-  uint32_t ofEverybody() const;                         // the rights that nobody lacks
-  uint32_t revealing() const;  // the rights that give access to what it holds
+  bool allow(const Rights& user, uint32_t want) const;
+  // Always allows the owner, who could change the permissions.
+
+  uint32_t ofEverybody() const;  // Returns the rights that every user has.
+  uint32_t revealing() const;    // Returns the rights that give access to the inode's contents.
   bool arePublic() const { return (revealing() & ~ofEverybody()) == 0; }
 };
 using PermissionList = std::vector<Permissions>;
 
 struct SavedPermissions {
   // The value of the keys *_PERMISSIONS in keys.h.
-  uint64_t since = 0;    // a directory has had its current permissions; a snapshot was taken
-  uint64_t movedAt = 0;  // a directory came into its current parent
-  PermissionList list;   // oldest first
+  uint64_t since = 0;
+  // The time at which the directory got its current permissions, or the snapshot was taken.
+
+  uint64_t movedAt = 0;  // The time at which the directory was moved into its current parent.
+  PermissionList list;   // The oldest comes first.
 
   RecordBytes encode() const;
   static SavedPermissions decode(Bytes value);
@@ -44,6 +51,6 @@ struct SavedPermissions {
 
 std::optional<SavedPermissions> loadPermissions(Store& store, SnapshotKey section, uint64_t id);
 void savePermissions(Store& store, SnapshotKey section, uint64_t id, SavedPermissions saved);
-// Leaves out those that are public.
+// Omits permissions that are public.
 
 }  // namespace dfs::meta

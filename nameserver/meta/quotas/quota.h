@@ -14,12 +14,12 @@ namespace dfs::meta {
 
 struct Quota {
   InodeId directory;
-  Usage limit;  // 0: none
+  Usage limit;  // Zero means no limit.
   Usage used;
   uint64_t metadataBytes = 0;
-  uint64_t metadataLimitBytes = 0;     // 0: none (Q7)
-  Usage metadataCeiling = kUnlimited;  // as far as that limit lets the tree grow
-  bool isDefault = false;              // `limit` is the default of its parent (Q10)
+  uint64_t metadataLimitBytes = 0;     // Zero means that metadata is not limited (Q7).
+  Usage metadataCeiling = kUnlimited;  // How far the metadata limit lets the tree grow.
+  bool isDefault = false;  // `limit` is the default quota that the parent directory sets (Q10).
 
   Usage ceiling() const {
     return metadataCeiling.atMost({limit.bytes == 0 ? kUnlimited.bytes : limit.bytes,
@@ -31,27 +31,37 @@ struct Quota {
   Usage room() const { return ceiling().less(used); }
 };
 
-bool hasQuotas(Store& store);  // or defaults
+bool hasQuotas(Store& store);  // Default quotas count too.
 std::optional<Quota> quotaOn(Store& store, InodeId directory);
 std::vector<Quota> quotasOver(Store& store, InodeId ino);
-// All that apply to a file, or to the entries of a directory; the nearest first.
-InodeId nearestQuota(Store& store, InodeId ino);  // of these; 0: none
+// Returns all quotas that apply to a file, or to the entries of a directory, the nearest first.
+InodeId nearestQuota(Store& store, InodeId ino);
+// Returns the directory of the first of quotasOver(), or 0 if there is none.
+
 std::vector<Quota> quotasEntered(Store& store, InodeId from, InodeId to);
-// Those over `to` and not over `from`, which may be 0.
-bool touchesQuota(Store& store, InodeId directory);  // one applies to some of its tree, or will
+// Returns the quotas that apply to `to` but not to `from`, which may be 0.
+bool touchesQuota(Store& store, InodeId directory);
+// Returns whether a quota applies to any part of the directory's tree, or will apply by a default.
+
 bool changesOwnQuota(Store& store, const Inode& moved, InodeId from, InodeId to);
-// It is a directory that gains, loses or changes its default quota by that move.
-Totals totalsWith(Store& store, const Inode& inode);  // it, and all below it
+// Returns whether `moved` is a directory that gains, loses or changes its default quota by the
+// move.
+
+Totals totalsWith(Store& store, const Inode& inode);
+// Sums the inode itself and everything below it.
+
 uint64_t xattrGrowth(Store& store, InodeId ino, std::string_view name, size_t valueBytes);
 
-// These answer QUOTA, or X_DEV for hard links that would cross the border of one.
+// These fail with QUOTA, or with X_DEV if hard links would cross the border of a quota.
 Errno mayGrow(Context& c, InodeId ino, Usage growth);
 Errno maySetXattr(Context& c, const Inode& inode, std::string_view name, size_t valueBytes);
 Errno mayLink(Context& c, const Inode& inode, InodeId to);
 Errno mayMove(Context& c, const Inode& inode, InodeId from, InodeId to, const Inode* displaced);
 
 void noteOrphanQuota(Store& store, const Inode& orphan, InodeId directory);
-// It has lost its last name there, or was created there without one. A directory's quota ends.
+// Call this when the inode has lost its last name in `directory`, or was created there without a
+// name. If the orphan is a directory, its quota is removed.
+
 Errno applySetQuota(Context& c, schema::SetQuota::Reader r);
 
 }  // namespace dfs::meta

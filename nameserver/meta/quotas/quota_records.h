@@ -14,20 +14,28 @@ namespace dfs::meta {
 
 Usage ownLimit(Store& store, InodeId directory);
 Usage defaultLimit(Store& store, InodeId parent);
-Usage inheritedLimit(Store& store, InodeId directory);  // the default of its parent
+Usage inheritedLimit(Store& store, InodeId directory);  // Returns the default that the parent sets.
 inline bool hasDefaultQuota(Store& store, InodeId parent) {
   return !defaultLimit(store, parent).isZero();
 }
 
 std::vector<InodeId> directoriesWithLimits(Store& store, InodeId after, size_t max);
-// Those with own limits, a default or a mark, by inode number.
-bool hasLimitWithin(Store& store, InodeId top);  // own limits or a default, at or below it
+// Returns the directories that have their own limits, a default or a mark, in order of inode
+// number.
 
-Errno setOwnLimit(Store& store, InodeId directory, Usage limit);  // NO_SPACE: kQuotasMax
+bool hasLimitWithin(Store& store, InodeId top);
+// Returns whether `top` or a directory below it has its own limits or a default.
+
+Errno setOwnLimit(Store& store, InodeId directory, Usage limit);
+// Fails with NO_SPACE beyond kQuotasMax.
+
 Errno setDefaultLimit(Store& store, InodeId parent, Usage limit);
-// NO_SPACE: kQuotasMax defaults. OVERFLOW: it had none, and has more than kQuotasMax entries.
+// Fails with NO_SPACE if there are kQuotasMax defaults already, and with OVERFLOW if the directory
+// had no default and has more than kQuotasMax entries.
 
-void followParentDefault(Store& store, const Inode& directory);  // after it was created or moved
+void followParentDefault(Store& store, const Inode& directory);
+// Call this after the directory was created or moved.
+
 void eraseLimits(Store& store, InodeId removed);
 
 }  // namespace dfs::meta

@@ -1,5 +1,6 @@
 #pragma once
-// Divides a block among the files, history and snapshots that use it, so that each byte counts once (F11).
+// Divides a block among the files, history and snapshots that use it, so that each byte counts once
+// (F11).
 //
 // Thread: the loop's. A function of the store alone; results are copies.
 
@@ -10,17 +11,17 @@
 namespace dfs::meta {
 
 struct BlockUser {
-  // Data counts for the greatest of its users.
+  // Data counts for the user that compares highest.
   enum Class { SNAPSHOT, HISTORY, CURRENT } of;
-  uint64_t id;  // of the snapshot or inode
+  uint64_t id;  // The id of the snapshot or inode.
   auto operator<=>(const BlockUser&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 struct BlockClaim {
   BlockUser user;
-  uint32_t end;        // it uses the bytes below
-  uint64_t index = 0;  // of the row, in a file
-  uint32_t begin = 0;  // greater users have the bytes below; at most `end`
+  uint32_t end;        // The user references the bytes below this offset.
+  uint64_t index = 0;  // The index of the block map entry, if the user is a file.
+  uint32_t begin = 0;  // The bytes below this offset count for higher users. It is at most `end`.
 
   uint32_t bytes(const HoleMap& holes) const {
     return holes.allocated(end) - holes.allocated(begin);
@@ -28,10 +29,15 @@ struct BlockClaim {
 };
 
 inline constexpr uint32_t kClaimsPerStepMax = 16384;
-bool hasTooManyClaims(Store& store, BlockId block);  // to read them in one step of the loop
+bool hasTooManyClaims(Store& store, BlockId block);
+// Returns whether the block has too many claims to read in one step of the event loop.
+
 std::vector<BlockClaim> claimsOn(Store& store, BlockId block);
-// One for each row or pre-image that names it, the greatest user first.
+// Returns one claim for each block map entry or pre-image that names the block, the highest user
+// first.
+
 uint32_t endInSnapshots(Store& store, BlockId block, const std::vector<BlockClaim>& claims);
-// How much of it snapshots would keep if history expired; they also see rows that have not changed.
+// Returns how much of the block snapshots would keep if history expired. Snapshots also see block
+// map entries that have not changed, and so have no pre-image.
 
 }  // namespace dfs::meta

@@ -17,7 +17,8 @@ class ChangedRecords {
   // Costs one seek for each snapshot between the two.
 
   std::optional<RecordId> next(const RecordId& from);
-  // The first from there on. It never goes back before an earlier `from`.
+  // Returns the first record at or after `from`. It never goes back before the `from` of an earlier
+  // call.
 
  private:
   using Position = std::tuple<InodeId, Table, uint64_t>;
@@ -25,7 +26,8 @@ class ChangedRecords {
   void seek(uint64_t owner, const RecordId& from);
 
   Store& store_;
-  std::set<std::pair<Position, uint64_t>> heads_;  // of each owner its next record
+  std::set<std::pair<Position, uint64_t>> heads_;
+  // The next record of each snapshot that owns pre-images.
 };
 
 }  // namespace dfs::meta

@@ -3,7 +3,8 @@
 // that a restore can set them again (F8). PERSISTED from format 8 on: see README.md.
 //
 // Thread: the loop's. Functions of the store alone; results are copies.
-// Invariant: at most kRemovedSettingsMax are kept; those of the oldest directories go first.
+// Invariant: at most kRemovedSettingsMax records are kept, and those of the oldest directories are
+// dropped first.
 
 #include "common/base/cold_rule.h"
 #include "common/base/storage_policy.h"
@@ -13,23 +14,29 @@ namespace dfs::meta {
 
 struct DirectorySettings {
   Usage limit;
-  std::vector<ScheduleRecord> schedules;  // only everySec, keep and owner.uid are kept
-  Time unknownUpTo;  // if there are none: a directory created up to this time may have had some
+  std::vector<ScheduleRecord> schedules;  // Only everySec, keep and owner.uid are kept.
+  Time unknownUpTo;
+  // Set if no settings were found. A directory that was created up to this time may have had some.
+
   Usage eachLimit = {};
-  std::optional<KeepRecord> enforcedRule = {};  // without wholeSince
+  std::optional<KeepRecord> enforcedRule = {};  // Its wholeSince is not kept.
   std::optional<StoragePolicy> policy = {};
-  ColdRule cold = {};  // of that policy
+  ColdRule cold = {};  // The cold rule of `policy`.
 };
 
 DirectorySettings settingsOf(Store& store, InodeId directory);
-// Returns its current ones, or the last ones of a directory that was removed.
+// Returns the directory's current settings, or its last ones if it was removed.
 
 std::vector<InodeId> directoriesWithSettings(Store& store, InodeId after, size_t max);
-// Those with a quota, a schedule, a retention rule or a policy, in order. Some may have been removed.
+// Returns the directories with a quota, a schedule, a retention rule or a policy, in order of inode
+// number. Some of them may have been removed.
 
-bool isPaused(Store& store, const ScheduleRecord& schedule);  // by an enforced rule (P9)
+bool isPaused(Store& store, const ScheduleRecord& schedule);
+// Returns whether an enforced retention rule suspends the schedule (P9).
 
-void saveSettings(Store& store, const Inode& directory);  // before its removal ends them
+void saveSettings(Store& store, const Inode& directory);
+// Call this before the directory's removal erases its settings.
+
 void markSettingsUnknown(Store& store, Time createdUpTo);
 
 }  // namespace dfs::meta

@@ -17,17 +17,26 @@ bool hasMirrors(Store& store);
 std::vector<MirrorInfo> allMirrors(Store& store);
 std::optional<MirrorInfo> mirrorOn(Store& store, InodeId directory);
 std::optional<MirrorInfo> mirrorOver(Store& store, InodeId ino);
-// The one that it is, or has a name in. Only the first kNamesFollowedMax names are looked at.
+// Returns the mirror whose directory is `ino`, or in which `ino` has a name. Only the first
+// kNamesFollowedMax names are examined.
+
 void putMirror(Store& store, const MirrorInfo& mirror);
 void eraseMirror(Store& store, InodeId directory);
 void forgetReceiver(Store& store, SessionId ended);
 
-bool isSealedFor(Store& store, InodeId ino, SessionId session);  // it must not change the inode
-bool isClosedTo(Store& store, InodeId ino, SessionId session);   // nor read it, during an update
-bool isLastCopy(Store& store, uint64_t snapshot);                // of some mirror
+bool isSealedFor(Store& store, InodeId ino, SessionId session);
+// Returns whether a mirror's seal forbids the session to change the inode.
 
-std::vector<BackupJob> backupJobsOn(Store& store, InodeId directory);  // 0: on any
-bool hasBackupJob(Store& store, const BackupJob& job);                 // by directory and name
+bool isClosedTo(Store& store, InodeId ino, SessionId session);
+// Returns whether the session may not even read the inode, because its mirror is being updated.
+
+bool isLastCopy(Store& store, uint64_t snapshot);
+// Returns whether the snapshot is the latest copy of some mirror.
+
+std::vector<BackupJob> backupJobsOn(Store& store, InodeId directory);
+// With directory 0, returns the jobs of all directories.
+
+bool hasBackupJob(Store& store, const BackupJob& job);  // Compares only the directory and the name.
 void putBackupJob(Store& store, const BackupJob& job);
 void eraseBackupJob(Store& store, const BackupJob& job);
 

@@ -13,13 +13,14 @@
 
 namespace dfs::meta {
 
-inline constexpr size_t kNamesFollowedMax = 256;  // of one inode, by newestContaining()
+inline constexpr size_t kNamesFollowedMax = 256;
+// newestContaining() follows at most this many names of one inode.
 
 struct RecordId {
-  // Of INODE, DIRENT, ROW, XATTR or TRIM.
+  // Identifies a record of INODE, DIRENT, ROW, XATTR or TRIM.
   InodeId ino;
   Table table;
-  uint64_t second = 0;  // number of its key, if that has two
+  uint64_t second = 0;  // The second number of the record's key, if the key has two.
 };
 
 struct NameSpan {
@@ -29,29 +30,36 @@ struct NameSpan {
 };
 std::vector<NameSpan> namesInSnapshots(Store& store, InodeId ino, size_t max);
 uint64_t newestContaining(Store& store, InodeId ino, uint64_t atMost = kNewest);
-// The snapshot; 0: none. An inode with very many names may be taken to be in more than it is.
+// Returns the id of the newest snapshot up to `atMost` that contains the inode, or 0 if there is
+// none. An inode with very many names may be reported for snapshots that do not contain it.
 
 std::optional<std::string> recordIn(Store& store, uint64_t snapshot, const RecordId& id);
 std::optional<uint64_t> nextRecord(Store& store, const RecordId& from);
-// The least second number from there on that has a current record or a pre-image.
+// Returns the least value of `second`, from `from.second` on, that has a current record or a
+// pre-image.
+
 bool hasInodeOrPreimage(Store& store, InodeId ino);
 std::vector<Dirent> formerEntries(Store& store, InodeId directory, const std::string& name);
-// The pre-images of that name.
+// Returns the pre-images of that name.
 
-std::optional<RowRecord> ownedRow(Store& store, Bytes ownedKey);  // if that pre-image is one
+std::optional<RowRecord> ownedRow(Store& store, Bytes ownedKey);
+// Returns the pre-image with that key, if it is a block map entry (`row`).
+
 uint32_t preservedEnd(Store& store, BlockId block, InodeId ino, uint64_t index);
-// The largest end with which pre-images of that row name the block; 0: none does.
+// Returns the largest end with which pre-images of that entry name the block, or 0 if none does.
 bool isInSnapshot(Store& store, InodeId ino, uint64_t index, BlockId block);
-// The block of that current row, which therefore must not be written in place.
+// Returns whether a snapshot uses the block of that current entry, in which case the block must not
+// be written in place.
 
 void preserve(Store& store, Table table, Bytes k, const kj::Maybe<Bytes>& next);
-// For Store, before each write. next: null for an erasure.
-void collectSnapshots(Store& store, uint64_t nowMs);  // one bounded step
+// Store calls this before each write. `next` is null for an erasure.
+void collectSnapshots(Store& store, uint64_t nowMs);  // Runs one bounded step of the collection.
 
 struct PreimageCheck {
   bool whole = true;
   uint64_t heldBytes = 0;
 };
-PreimageCheck checkSnapshotRecord(Store& store, Bytes k);  // any of the table SNAPSHOT
+PreimageCheck checkSnapshotRecord(Store& store, Bytes k);
+// `k` may be any key of the table SNAPSHOT.
 
 }  // namespace dfs::meta

@@ -17,13 +17,17 @@ using Pins = std::map<PinId, SnapshotOwner>;
 bool supportsHolds(Store& store);
 
 std::optional<SnapshotOwner> holdOn(Store& store, uint64_t snapshot);
-std::vector<uint64_t> heldSnapshots(Store& store);  // oldest first
-Pins pinsOn(Store& store, uint64_t snapshot);  // 0: on any
+std::vector<uint64_t> heldSnapshots(Store& store);  // The oldest comes first.
+Pins pinsOn(Store& store, uint64_t snapshot);
+// With snapshot 0, returns the pins of all snapshots.
+
 bool hasPin(Store& store, PinId pin);
 bool isHeldOrPinned(Store& store, uint64_t snapshot);
 
 void putHold(Store& store, uint64_t snapshot, SnapshotOwner owner);
-void eraseHold(Store& store, uint64_t snapshot);  // if there is one, as below
+void eraseHold(Store& store, uint64_t snapshot);
+// This and erasePin() do nothing if there is no such record.
+
 void putPin(Store& store, PinId pin, SnapshotOwner owner);
 void erasePin(Store& store, PinId pin);
 

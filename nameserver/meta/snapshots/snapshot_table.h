@@ -1,5 +1,5 @@
 #pragma once
-// Which snapshots and schedules there are. PERSISTED: see README.md.
+// The records of snapshots and their schedules. PERSISTED: see README.md.
 //
 // Thread: the loop's. Functions of the store alone; results are copies.
 // Invariant: a snapshot's home is a directory that has not been removed.
@@ -11,7 +11,7 @@
 
 namespace dfs::meta {
 
-inline constexpr uint64_t kNewest = UINT64_MAX;  // as a bound on the ids of snapshots
+inline constexpr uint64_t kNewest = UINT64_MAX;  // An upper bound on the ids of snapshots.
 
 struct SnapshotOwner {
   uint32_t uid = 0;
@@ -23,28 +23,28 @@ struct SnapshotOwner {
 };
 
 struct SnapshotRecord {
-  uint64_t id = 0;  // the key
+  uint64_t id = 0;  // The record's key.
   InodeId directory;
-  InodeId home;      // that directory, or after its removal the nearest one above that is left
-  std::string path;  // from the home to the directory
+  InodeId home;  // Equal to `directory`, or after its removal to its nearest remaining ancestor.
+  std::string path;  // The path from `home` to `directory`.
   std::string name;
   Time created;
   SnapshotOwner owner;
-  uint64_t token = 0;     // of the request
-  uint32_t everySec = 0;  // of its schedule
+  uint64_t token = 0;     // The token of the request that created the snapshot.
+  uint32_t everySec = 0;  // The interval of the snapshot's schedule.
   Usage size;
-  uint64_t heldBytes = 0;  // allocated by the rows among its pre-images
+  uint64_t heldBytes = 0;  // The bytes that the block map entries among its pre-images allocate.
 
   RecordBytes encode() const;
   static SnapshotRecord decode(uint64_t id, Bytes value);
 };
 
 struct ScheduleRecord {
-  InodeId directory;  // with everySec, the key
+  InodeId directory;  // This and everySec are the record's key.
   uint32_t everySec = 0;
   uint32_t keep = 0;
   SnapshotOwner owner;
-  uint64_t lastSec = 0;  // when it took its last snapshot; 0: never
+  uint64_t lastSec = 0;  // When the schedule took its last snapshot. Zero means never.
 
   bool owns(const SnapshotRecord& snapshot) const {
     return snapshot.everySec == everySec && owner.mayChange(snapshot.owner);
@@ -56,7 +56,7 @@ struct ScheduleRecord {
 struct SnapshotSums {
   uint64_t lastId = 0;
   uint64_t count = 0;
-  uint64_t heldBytes = 0;  // also of removed ones that are not collected yet
+  uint64_t heldBytes = 0;  // Includes removed snapshots that have not been collected yet.
 
   RecordBytes encode() const;
   static SnapshotSums decode(Bytes value);
@@ -64,19 +64,28 @@ struct SnapshotSums {
 
 SnapshotSums snapshotSums(Store& store);
 std::optional<SnapshotRecord> findSnapshot(Store& store, uint64_t id);
-uint64_t newestSnapshot(Store& store, uint64_t atMost);  // of all; 0: none
-uint64_t newestSnapshotOn(Store& store, InodeId directory, uint64_t atMost);
-std::vector<SnapshotRecord> snapshotsOn(Store& store, InodeId directory);  // newest first
-uint64_t uncollectedSnapshot(Store& store);                                // 0: none
+uint64_t newestSnapshot(Store& store, uint64_t atMost);
+// Considers the snapshots of all directories. Returns 0 if there is none.
 
-uint64_t addSnapshot(Store& store, SnapshotRecord snapshot);  // returns its id
+uint64_t newestSnapshotOn(Store& store, InodeId directory, uint64_t atMost);
+std::vector<SnapshotRecord> snapshotsOn(Store& store, InodeId directory);
+// The newest comes first.
+
+uint64_t uncollectedSnapshot(Store& store);
+// Returns a removed snapshot whose pre-images remain to be collected, or 0 if there is none.
+
+uint64_t addSnapshot(Store& store, SnapshotRecord snapshot);  // Returns the new snapshot's id.
 void removeSnapshot(Store& store, const SnapshotRecord& snapshot);
 void addHeldBytes(Store& store, uint64_t id, int64_t bytes);
 void adoptSnapshots(Store& store, InodeId removed, InodeId parent, Bytes name);
-// That directory has lost its name: its snapshots pass to the parent, and its schedules end.
+// Call this when the directory `removed` has lost its name. Its snapshots pass to the parent, and
+// its schedules end.
 
-std::vector<ScheduleRecord> schedulesOn(Store& store, InodeId directory);  // 0: on any
+std::vector<ScheduleRecord> schedulesOn(Store& store, InodeId directory);
+// With directory 0, returns the schedules of all directories.
+
 std::optional<ScheduleRecord> findSchedule(Store& store, InodeId directory, uint32_t everySec);
-void putSchedule(Store& store, const ScheduleRecord& schedule);  // erases one that keeps nothing
+void putSchedule(Store& store, const ScheduleRecord& schedule);
+// Erases the schedule if its `keep` is 0.
 
 }  // namespace dfs::meta

@@ -1,9 +1,9 @@
 #pragma once
-// The tree in one snapshot, as stored: it checks no permissions.
+// Reads the tree of one snapshot as it is stored, without checking permissions.
 //
 // Thread: the loop's. Owner: a local; the store outlives it. Results are copies.
-// REQUIRES: the snapshot contains() each inode that is asked about, as it does all that its
-// directories name.
+// REQUIRES: contains() is true for each inode that is asked about. That holds for every inode that
+// the snapshot's directories name.
 
 #include "nameserver/meta/operations.h"
 #include "nameserver/meta/snapshots/preimages.h"
@@ -19,14 +19,17 @@ class SnapshotTree {
   std::optional<Dirent> entry(InodeId directory, uint64_t cookie);
   std::optional<Dirent> lookup(InodeId directory, Bytes name);
   std::vector<IndexedRow> rows(const Inode& file, uint64_t first, uint64_t count, size_t max);
-  // Without dead ones.
-  TrimRecord trim(InodeId file);  // without cuts if it has no dead rows
+  // Omits dead entries, which a truncation has cut off.
+  TrimRecord trim(InodeId file);  // The result has no cuts if the file has no dead entries.
   bool hasXattrs(InodeId ino);
   std::vector<XattrRecord> xattrs(InodeId ino);
   Acl accessAcl(InodeId ino);
   std::vector<Inode> pathUp(InodeId directory, InodeId top = {});
-  // From there to `top`, or else to the snapshot's own directory; empty: it leads to neither.
-  std::string nameOf(const Inode& directory);  // empty if the snapshot lacks its parent
+  // Returns the directories from `directory` up to `top`, or else up to the snapshot's own
+  // directory. The result is empty if the path leads to neither.
+
+  std::string nameOf(const Inode& directory);
+  // Returns an empty name if the snapshot lacks the directory's parent.
 
  private:
   template <typename Visit> void each(RecordId from, uint64_t end, Visit visit);

@@ -1,5 +1,6 @@
 #pragma once
-// The load that clients cause: recent rates of each session, and totals for metrics (docs/design/load.md).
+// The load that clients cause: recent rates of each session, and totals for metrics
+// (docs/design/load.md).
 //
 // Thread: the loop's. Memory only: a new leader starts from zero. Times are bootMs.
 
@@ -18,7 +19,8 @@ class SessionLoad {
   void renewed(uint64_t nowMs, std::optional<LoadReport> report);
 
   uint64_t calls() const { return calls_; }
-  status::ClientRates rates(uint64_t nowMs) const;  // zero if it has not renewed lately
+  status::ClientRates rates(uint64_t nowMs) const;
+  // The rates are zero if the session has not renewed lately.
 
  private:
   uint64_t calls_ = 0;
@@ -30,11 +32,12 @@ class SessionLoad {
 };
 
 class LoadTotals {
-  // Owner: Sessions, for one term. What exceeds a limit below is counted under kOtherMachines or kUnknownUid.
+  // Owner: Sessions, for one term. Machines and users beyond the limits below are counted under
+  // kOtherMachines or kUnknownUid.
  public:
   static constexpr size_t kMachinesMax = 1000;
   static constexpr size_t kUsersPerMachineMax = 64;
-  static constexpr size_t kUsersMax = 2000;  // of all machines together
+  static constexpr size_t kUsersMax = 2000;  // For all machines together.
   static constexpr const char* kOtherMachines = "(other)";
 
   struct Machine {

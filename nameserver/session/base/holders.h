@@ -1,12 +1,18 @@
 #pragma once
-// Keeps in the log which sessions may hold which leases and locks (S9), so that the next leader can serve everything else at once.
+// Records in the log which sessions may hold which leases and locks (S9), so that the next leader
+// can serve everything else at once.
 //
-// Thread: the loop's. Owner: Sessions, for one term. It is active from the second member of a group until the next leap.
+// Thread: the loop's. Owner: Sessions, for one term. It is active from the time that a group gets
+// its second member until the next recovery generation (`leap`).
 // Invariants:
-//   1. The store lists at least the holders that have been told; committed() says when a session may be.
-//   2. A record stays for some seconds after its lease or lock has gone, so taking it again costs nothing.
-//   3. Changes are proposed in their order, one command at a time. For an inode that is not kept here none is under way.
-//   4. A lease's record is marked before its holder may write, and its removal then carries the file's data version (V13).
+//   1. The store lists at least the holders that have been told of their lease or lock. committed()
+//      says when a session may be told.
+//   2. A record stays for some seconds after its lease or lock has gone, so taking that again costs
+//      nothing.
+//   3. Changes are proposed in order, one command at a time. No change is under way for an inode
+//      that has no record here.
+//   4. A lease's record is marked before its holder may write, and the removal of a marked record
+//      carries the file's data version (V13).
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
@@ -23,43 +29,54 @@ namespace dfs {
 class Holders {
  public:
   class Source {
-    // Knows who holds leases, or locks, at this moment.
+    // Knows which sessions hold leases, or locks, at this moment.
    public:
     virtual bool holds(const Holder& holder) = 0;
-    virtual void listHolders(std::vector<Holder>& all) = 0;  // appends
+    virtual void listHolders(std::vector<Holder>& all) = 0;  // Appends to `all`.
   };
 
   Holders(Env& env, Queries& queries, Replicator& replicator, Stamper& stamper,
           SessionTable& sessions);
   KJ_DISALLOW_COPY(Holders);
 
-  void addSource(Source& source) { sources_.push_back(&source); }  // it outlives run()
-  std::vector<Holder> inherited();  // at the start of a term: what live sessions may hold
-  Task<void> run();                 // for ever
+  void addSource(Source& source) { sources_.push_back(&source); }  // The source must outlive run().
+  std::vector<Holder> inherited();
+  // Returns what live sessions may hold. Call this at the start of a term.
+
+  Task<void> run();  // Runs forever.
 
   bool active() const { return active_; }
-  void activateInGroup();  // if it has several members. REQUIRES: the grace period is over.
+  void activateInGroup();
+  // Becomes active if the group has several members. REQUIRES: the grace period is over.
 
   void note(const Holder& holder);
-  bool wouldLog(const Holder& holder) const;  // note() would propose an entry
-  void noteCreated(InodeId ino);          // after a create that may have recorded its holder itself
-  void noteWriter(const Holder& lease);   // as note(), and it may write
-  bool mayHaveWriter(InodeId ino) const;  // since its data version was stored
-  void removeWritersOf(SessionId fenced);  // now, since it will not take those leases again
+  bool wouldLog(const Holder& holder) const;  // Returns whether note() would propose an entry.
+  void noteCreated(InodeId ino);
+  // Call this after a create command, which may have recorded its holder itself.
+
+  void noteWriter(const Holder& lease);  // Like note(), and also records that the holder may write.
+  bool mayHaveWriter(InodeId ino) const;
+  // Returns whether the file may have been written since its data version was stored.
+
+  void removeWritersOf(SessionId fenced);
+  // Removes the session's marked records at once, since it will not take those leases again.
+
   void setVersionSource(std::function<uint64_t(InodeId)> count) { versionOf_ = kj::mv(count); }
   void noteSuspension(InodeId ino, SessionId session, bool begins);
-  // Logs that the session has writes to replay, or has none any more (G17). A single name server
-  // logs this too. REQUIRES: the upgrade is finalized.
+  // Logs that the session has writes to replay if `begins` is true, and otherwise that it has none
+  // left (G17). A single name server logs this too. REQUIRES: the upgrade is finalized.
+
   bool pending(SessionId session) const { return awaited_.contains(session); }
-  Task<void> committed(SessionId session);  // all that was noted of it so far
+  Task<void> committed(SessionId session);
+  // Resolves when everything that was noted for the session so far is committed.
 
  private:
-  using Key = std::pair<InodeId, SessionId>;  // of a lease: session 0
+  using Key = std::pair<InodeId, SessionId>;  // The key of a lease has session 0.
   struct Record {
     SessionId session;
     uint64_t heldMs = 0;
-    bool leaving = false;  // its removal is queued or proposed
-    bool writes = false;   // this holder or one that it has replaced may have written
+    bool leaving = false;  // The record's removal is queued or proposed.
+    bool writes = false;   // This holder, or one that it has replaced, may have written.
   };
   struct Change {
     Holder holder;
@@ -84,12 +101,13 @@ class Holders {
   std::vector<Source*> sources_;
   std::function<uint64_t(InodeId)> versionOf_ = [](InodeId) { return 0; };
   bool active_;
-  bool toComplete_ = false;  // the store does not say yet that its list is complete
+  bool toComplete_ = false;  // The store does not say yet that its list of holders is complete.
   std::map<Key, Record> records_;
-  std::deque<Change> changes_;  // not committed yet
-  uint64_t committed_ = 0;      // changes so far
-  std::map<SessionId, uint64_t>
-      awaited_;  // the number of its last addition, until that is committed
+  std::deque<Change> changes_;  // The changes that are not committed yet.
+  uint64_t committed_ = 0;      // The number of changes committed so far.
+  std::map<SessionId, uint64_t> awaited_;
+  // The number of each session's last addition or change of a suspension, until that is committed.
+
   Signal queued_;
   Signal progressed_;
 };

@@ -1,7 +1,8 @@
 #pragma once
-// Which sessions used an inode last, in one respect (writing, locking).
+// Remembers which sessions used an inode last, for one kind of use (writing or locking).
 //
-// Thread: the loop's. Owner: LeaseService, LockService. Memory only and bounded: it knows at least the kGeneration inodes that were used last.
+// Thread: the loop's. Owner: LeaseService, LockService. The record is in memory only, and bounded.
+// It covers at least the kGeneration inodes that were used last.
 
 #include "common/base/ids.h"
 
@@ -29,17 +30,18 @@ class LastUsers {
     recent_[ino.value] = std::move(users);
   }
   SessionId lastExcept(InodeId ino, SessionId session) const {
-    // 0: not known.
+    // Returns the inode's last user other than `session`, or 0 if that is not known.
     auto users = find(ino);
     return users.last == session ? users.before : users.last;
   }
   std::vector<SessionId> sharers(InodeId ino) const { return find(ino).sharers; }
-  // Some of those that have only shared it, with no exclusive use since.
+  // Returns some of the sessions that have used the inode only in shared mode, with no exclusive
+  // use since.
 
  private:
   static constexpr size_t kGeneration = 65536, kSharersMax = 32;
   struct Users {
-    SessionId last, before;  // they differ
+    SessionId last, before;  // These are two different sessions.
     SessionId exclusive;
     std::vector<SessionId> sharers;
   };

@@ -18,11 +18,12 @@ class LimitShares {
   };
 
   void report(const Client& client, const LoadShares& used, const std::vector<LoadLimit>& limits,
-              uint64_t nowMs);  // replaces its last report
+              uint64_t nowMs);  // Replaces the client's previous report.
   void forget(SessionId session);
   LoadShares sharesOf(const Client& client, const std::vector<LoadLimit>& limits,
                       uint64_t nowMs) const;
-  // What it would get if it wanted all, and the others went on as they have reported.
+  // Returns the shares that the client would get if its demand were unlimited, and the other
+  // clients went on as they have reported.
 
  private:
   struct Use {
@@ -30,7 +31,7 @@ class LimitShares {
     LoadRates rates;
     uint64_t reportedMs;
   };
-  using Subject = std::pair<uint32_t, std::string>;  // of a limit
+  using Subject = std::pair<uint32_t, std::string>;  // The uid and machine of a limit.
 
   std::map<Subject, std::map<SessionId, Use>> uses_;
 };

@@ -1,6 +1,6 @@
 #pragma once
-// What each session has said about orphans, the inodes that are unlinked but not yet freed (G4): it
-// has pinned one that it still uses, and disclaimed one that it does not.
+// Records what each session has said about orphans, the inodes that are unlinked but not yet freed
+// (G4). A session *pins* an orphan that it still uses, and *disclaims* one that it does not.
 //
 // Thread: the loop's. Owner: Sessions, for one term. REQUIRES: sessions are in the table.
 
@@ -24,7 +24,7 @@ class OrphanPins final : private SessionObserver {
 
   void disclaim(SessionId id, InodeId ino) { disclaimed_[id].insert(ino); }
   bool isStaleFor(CallOrigin caller, InodeId ino);
-  // The caller has disclaimed it. Throws as SessionTable::current() does.
+  // Returns whether the caller has disclaimed the inode. Throws as SessionTable::current() does.
   void freed(const std::vector<InodeId>& inos);
 
  private:

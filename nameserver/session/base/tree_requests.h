@@ -1,5 +1,6 @@
 #pragma once
-// The checks that the calls about quotas and snapshots share: who is asking, and about which directory.
+// The checks that the calls about quotas and snapshots share: who is asking, and about which
+// directory.
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 
@@ -22,14 +23,20 @@ class TreeRequests {
       : queries_(queries), replicator_(replicator) {}
   KJ_DISALLOW_COPY(TreeRequests);
 
-  static constexpr size_t kListedPerCall = 256;  // with their paths they fit in a frame
+  static constexpr size_t kListedPerCall = 256;
+  // This many entries fit in a frame with their paths.
 
   bool isAdministrator(const TreeClient& client, schema::Credentials::Reader user);
   size_t nameServers() { return replicator_.status().members; }
-  Errno checkDirectory(InodeId ino);  // STALE, NOT_DIR; NO_ENT: it was removed
+  Errno checkDirectory(InodeId ino);
+  // Fails with STALE or NOT_DIR, or with NO_ENT if the directory was removed.
+
   std::optional<std::string> pathTo(InodeId directory, InodeId from, const TreeClient& client,
                                     schema::Credentials::Reader user);
-  // "a/b". None: it does not lie below, or the user cannot list the directories above it.
+  // Returns the path from `from` to `directory`, such as "a/b". Returns nothing if the directory
+  // does not lie below `from` and within the client's subtree, or if the user cannot list the
+  // directories in between.
+
   Task<Errno> propose(CommandMessage command);
 
  private:

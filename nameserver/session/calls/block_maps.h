@@ -2,8 +2,8 @@
 // The RPCs that hand out a file's block map: rows() for reading, and acquire(), with the exclusive
 // lease, for writing (G2).
 //
-// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
-// Invariant: leadership is confirmed after the last wait for others (S4, S11).
+// Thread: the loop's. Owner: Sessions, for one term. This object outlives its promises.
+// Invariant: leadership is confirmed after the last wait for other sessions (S4, S11).
 
 #include "nameserver/session/base/orphan_pins.h"
 #include "nameserver/session/calls/lease_grants.h"

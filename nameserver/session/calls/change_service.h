@@ -1,8 +1,10 @@
 #pragma once
-// The change feed's calls: subscribers wait for changes, and writers learn what is watched (I1 to I5).
+// The change feed's calls: subscribers wait for changes, and writers learn what is watched (I1 to
+// I5).
 //
 // Thread: the loop's. Owner: Sessions, for one term.
-// Invariant: it keeps one bounded subscription for each session, and no change for anybody.
+// Invariant: the service keeps one bounded subscription for each session, and queues no changes for
+// any subscriber.
 
 #include "nameserver/meta/changes/change_reader.h"
 #include "nameserver/session/base/grace_period.h"
@@ -23,7 +25,8 @@ class ChangeService final : private SessionObserver {
   Task<Errno> watched(CallOrigin caller, Rpc::WatchedParams::Reader params,
                       Rpc::WatchedResults::Builder results);
   bool hasWatchers() const { return !subscriptions_.empty(); }
-  Task<void> announce();  // tells all clients when watched() changes; the owner runs it once
+  Task<void> announce();
+  // Notifies all clients whenever the result of watched() changes. The owner runs this once.
 
  private:
   void sessionEnded(SessionId id, bool clean) override { subscribe(id, {}); }
@@ -36,7 +39,7 @@ class ChangeService final : private SessionObserver {
   ChangeLog& log_;
   SessionTable& sessions_;
   GracePeriod& grace_;
-  std::map<SessionId, Subscription> subscriptions_;  // none is empty
+  std::map<SessionId, Subscription> subscriptions_;  // Has no empty subscription.
   bool isAnnounced_ = true;
   Signal subscribed_;
 };

@@ -3,8 +3,9 @@
 // After an eviction it asks whether it may still commit its unsaved writes (S8), and which of its
 // queued commands were applied (D5).
 //
-// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
-// Invariant: a reclaim may take several calls. What they omit is released only at the last one.
+// Thread: the loop's. Owner: Sessions, for one term. This object outlives its promises.
+// Invariant: a reclaim may take several calls. Whatever they all omit is released only at the last
+// call.
 
 #include "nameserver/session/leases/lease_service.h"
 #include "nameserver/session/locks/lock_service.h"

@@ -1,8 +1,10 @@
 #pragma once
-// Audit lines for the session RPCs that change tokens, quotas, policies, limits, retention, snapshots or mirrors, or destroy old data (A23).
+// Writes audit lines for the session RPCs that change tokens, quotas, policies, limits, retention,
+// snapshots or mirrors, or that destroy old data (A23).
 //
-// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
-// Invariant: such a call leaves a line also if it is cancelled, because its command may still take effect.
+// Thread: the loop's. Owner: Sessions, for one term. This object outlives its promises.
+// Invariant: such a call leaves a line even if it is cancelled, because its command may still take
+// effect.
 
 #include "common/net/audit_log.h"
 #include "nameserver/meta/queries.h"
@@ -27,7 +29,8 @@ class CommandAudit {
   template <typename Params, typename Results>
   kj::Promise<Errno> around(const LiveSession& session, Params params, Results results,
                             kj::FunctionParam<kj::Promise<Errno>()> handle) {
-    // Any call of a session. It is described before it runs: afterwards its names may be gone.
+    // Wraps any call of a session. The call is described before it runs, because the names that it
+    // refers to may be gone afterwards.
     if constexpr (requires { actionsOf(params); }) {
       // A restricted client cannot reach the tokens, but might repeat a request id to feign that.
       constexpr bool isAboutTokens = requires {
@@ -52,7 +55,7 @@ class CommandAudit {
   struct Action {
     uint32_t uid;
     std::string text;
-    unsigned index = 0;  // in a batch
+    unsigned index = 0;  // The command's position in its batch.
   };
   using Actions = std::vector<Action>;
 
@@ -83,7 +86,7 @@ class CommandAudit {
 
     AuditLog& refusals_;
     const std::string caller_;
-    Actions actions_;  // that have no line yet
+    Actions actions_;  // The actions that have no audit line yet.
   };
 
   struct TokenDirectories;
@@ -107,7 +110,7 @@ class CommandAudit {
   std::string tokenAt(uint64_t parent, Bytes name, TokenDirectories& known);
   std::string snapshotChange(schema::SnapshotChange::Reader change, uint64_t rollsBack);
   std::string offsiteChange(schema::OffsiteChange::Reader change);
-  // These four are empty for what needs no line.
+  // The four functions above return an empty string for a change that needs no audit line.
   std::string pathOf(uint64_t ino);
 
   Queries& queries_;

@@ -1,6 +1,7 @@
 #pragma once
-// What each call of a session costs, and which calls wait for their turn in the FairQueue: listings and batches.
-// Both may wait at the leader anyway, so no client relies on their order among its other calls.
+// Defines what each call of a session costs, and which calls wait for their turn in the FairQueue,
+// namely listings and batches. Both may wait at the leader anyway, so no client relies on their
+// order among its other calls.
 //
 // Thread: the loop's. The queue, parameters and results outlive the promise.
 

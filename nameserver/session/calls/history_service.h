@@ -2,7 +2,7 @@
 // The RPCs that read past states and snapshots, list versions and trash, purge them, and set
 // retention rules (P, F). Clients cache only replies about snapshots (F14).
 //
-// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
+// Thread: the loop's. Owner: Sessions, for one term. This object outlives its promises.
 
 #include "nameserver/meta/history/past_queries.h"
 #include "nameserver/session/base/tree_requests.h"

@@ -1,5 +1,6 @@
 #pragma once
-// Adds to a reply about an inode what the client would ask for next, where that is small: a file's only block, a link's target.
+// Adds to a reply about an inode what the client would ask for next, if that is small: the block
+// map of a file with one block, or a symbolic link's target.
 //
 // Thread: the loop's.
 
@@ -10,8 +11,8 @@
 
 namespace dfs {
 
-inline constexpr size_t kInlineTargetBytesMax =
-    256;  // so a page's targets take no more room than its names may
+inline constexpr size_t kInlineTargetBytesMax = 256;
+// With this limit, the targets in a page take no more room than its names may take.
 
 template <typename Reply>
 void addBlockMapIfSmall(Queries& queries, const InodeAttr& attr, Reply reply) {

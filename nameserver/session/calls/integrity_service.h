@@ -1,8 +1,8 @@
 #pragma once
-// The one test of whether a file is whole (J10): it compares the file's rows with what the serving
-// members of their chains can read. No data is read.
+// The single test of whether a file's data is intact (J10). It compares the file's block map with
+// what the serving members of its chains can read. No data is read.
 //
-// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
+// Thread: the loop's. Owner: Sessions, for one term. This object outlives its promises.
 
 #include "nameserver/blocks/damage_audit.h"
 #include "nameserver/cluster/store_blocks.h"
@@ -22,12 +22,14 @@ class IntegrityService {
 
   Task<Errno> serve(TreeClient client, Rpc::CheckFileParams::Reader params,
                     Rpc::CheckFileResults::Builder results);
-  // Throws OVERLOADED while the stores cannot tell although none is down; the client asks again.
+  // Throws OVERLOADED while the stores give no verdict although none of them is down. The client
+  // then asks again.
+
   Task<Errno> serve(TreeClient client, Rpc::SuspectsLossParams::Reader params,
                     Rpc::SuspectsLossResults::Builder results);
 
   Task<Errno> checkClone(schema::Command::Reader command);
-  // IO: it would copy a block that is known to be lost.
+  // Fails with IO if the command would copy a block that is known to be lost.
 
  private:
   struct RowRange {
@@ -37,7 +39,8 @@ class IntegrityService {
   using Rows = std::vector<meta::IndexedRow>;
   struct ChainFindings {
     Rows unreadable;
-    std::optional<Rpc::Integrity> verdict;  // on these; none: ask again
+    std::optional<Rpc::Integrity> verdict;
+    // The verdict on `unreadable`. If it is unset, the client must ask again.
   };
 
   Rows rowsOf(const RowRange& range);
@@ -46,8 +49,11 @@ class IntegrityService {
   Task<ChainFindings> askChain(ChainId id, Rows rows);
   bool isOffline(NodeId id);
   bool hasStoreDown(const ChainInfo& chain);
-  std::set<ErasureCode> codesOutOfReach(const ChainInfo& chain);  // too few of their stores are up
-  Task<Outcome<Rows>> rowsOutOfReach(ChainReplica head, Rows rows);  // REQUIRES: some, of its chain
+  std::set<ErasureCode> codesOutOfReach(const ChainInfo& chain);
+  // Returns the codes whose stripes have too few stores up to be decoded.
+
+  Task<Outcome<Rows>> rowsOutOfReach(ChainReplica head, Rows rows);
+  // REQUIRES: `rows` is not empty, and all of its blocks belong to the head's chain.
 
   Env& env_;
   Queries& queries_;

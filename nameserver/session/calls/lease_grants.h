@@ -4,8 +4,8 @@
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 // Invariant: no lease is granted unasked while another client may cache the inode (M1), in a tree
-// that is being drained (F3) or sealed (E3), or to a client that lacks the quota reservations for it (Q5).
-// A client that does not know policies gets no directory under one (J4).
+// that is being drained (F3) or is sealed (E3), or to a client that lacks the quota reservations
+// for it (Q5).
 
 #include "nameserver/meta/policy_records.h"
 #include "nameserver/session/leases/client_caches.h"
@@ -27,18 +27,25 @@ class LeaseGrants {
         quotas_(quotas) {}
   KJ_DISALLOW_COPY(LeaseGrants);
 
-  void grant(SessionId id, InodeId ino,
-             schema::Grant::Builder to);  // REQUIRES: as LeaseTable::grant
+  void grant(SessionId id, InodeId ino, schema::Grant::Builder to);
+  // REQUIRES: the same as LeaseTable::grant().
+
   bool mayGrantToCreator(SessionId id, const InodeAttr& attr);
   uint64_t offer(SessionId id, const InodeAttr& attr, schema::Attr::Builder replied);
-  // The sequence number of a lease that the client did not wait for (D6); 0: it gets none.
-  bool lacksReservations(SessionId id, InodeId file);  // so it must not hold the lease (Q5)
+  // Offers a lease that the client did not wait for (D6). Returns the lease's sequence number, or 0
+  // if the client gets no lease.
+
+  bool lacksReservations(SessionId id, InodeId file);
+  // Returns whether the session lacks quota reservations for the file, and so must not hold its
+  // lease (Q5).
 
   void describe(const InodeAttr& attr, schema::Attr::Builder to);
-  // With the data version and, while the inode is leased, its quota and policy.
+  // Writes the attributes with the data version and, while the inode is leased, with its quota and
+  // policy.
+
   void describeEntry(const InodeAttr& attr, schema::Attr::Builder to,
                      meta::Inherited<InodeId>& quotas, meta::PolicyCache& policies);
-  // The same for many that have names.
+  // Like describe(), but with caches, for many inodes that have names.
   std::optional<Confinement> confinementOf(SessionId id) { return leases_.confinementOf(id); }
   uint64_t grantCount() const { return grantCount_; }
 

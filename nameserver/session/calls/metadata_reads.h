@@ -2,7 +2,7 @@
 // The RPCs that read names and attributes. Each recalls the leases that could hide a change,
 // confirms leadership (S4, S11), and then builds its reply without another wait.
 //
-// Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
+// Thread: the loop's. Owner: Sessions, for one term. This object outlives its promises.
 
 #include "nameserver/session/base/orphan_pins.h"
 #include "nameserver/session/calls/lease_grants.h"
@@ -36,7 +36,9 @@ class MetadataReads {
                       Rpc::ReaddirResults::Builder results, uint32_t preferredMax = UINT32_MAX);
   Task<Errno> listTrees(CallOrigin caller, Rpc::ListTreesParams::Reader params,
                         Rpc::ListTreesResults::Builder results,
-                        uint32_t preferredMax = UINT32_MAX);  // recalls nothing
+                        uint32_t preferredMax = UINT32_MAX);
+  // Unlike the other reads, this recalls no lease.
+
   Task<Errno> readlink(CallOrigin caller, Rpc::ReadlinkParams::Reader params,
                        Rpc::ReadlinkResults::Builder results);
   Task<Errno> getxattr(CallOrigin caller, Rpc::GetxattrParams::Reader params,
@@ -47,13 +49,21 @@ class MetadataReads {
  private:
   enum class Aspect { ATTRIBUTES, CONTENTS };
   Errno mayRead(CallOrigin caller, InodeId ino, Aspect aspect);
-  // STALE (G4). BUSY: it is in a mirror that is being updated.
+  // Fails with STALE if the caller has disclaimed the orphan (G4), and with BUSY if the inode is in
+  // a mirror that is being updated.
+
   Task<bool> replyWithReport(CallOrigin caller, InodeId ino, Rpc::GetattrResults::Builder results);
-  // False: the lease has to be recalled (G15).
+  // Replies with the attributes that the lease holder reports. Yields false if the lease has to be
+  // recalled instead (G15).
+
   Task<kj::Own<LeaseTable::Hold>> replyWithLateReport(CallOrigin caller, InodeId ino,
                                                       Rpc::GetattrResults::Builder results);
-  // Asks until it succeeds, beside a recall that may never end (G17). Yields null.
-  kj::Promise<void> preempt(SessionId id, std::vector<Touched> cached);  // D7
+  // Repeats replyWithReport() until it succeeds, and then yields null. It runs beside a recall that
+  // may never end (G17).
+
+  kj::Promise<void> preempt(SessionId id, std::vector<Touched> cached);
+  // Invalidates these entries in other sessions' caches, for a session that removes a tree (D7).
+
   Errno replyFound(SessionId id, InodeId ino, Rpc::LookupParams::Reader params,
                    Rpc::LookupResults::Builder results);
 

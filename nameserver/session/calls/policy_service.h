@@ -1,5 +1,6 @@
 #pragma once
-// The calls of a session about storage policies, as in namespace.capnp, and what the status shows of them (J4, J6, Z3).
+// Serves a session's calls about storage policies, which namespace.capnp describes, and reports on
+// the policies for status (J4, J6, Z3).
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 // REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
@@ -15,7 +16,10 @@ struct PolicyReport {
   std::string path;  // "/a/b"
   StoragePolicy policy;
   Misplaced misplaced;
-  bool isDefault = false;  // all files under no policy; listed only if some are misplaced or cold
+  bool isDefault = false;
+  // This report covers all files under no policy. It is listed only if some of them are misplaced
+  // or cold.
+
   ColdRule cold = {};
   ColdProgress coldProgress = {};
 };
@@ -23,12 +27,15 @@ struct PolicyReport {
 struct PolicySummary {
   static constexpr size_t kListedMax = 100;
 
-  uint64_t count = 0;     // of directories with a policy
-  Misplaced misplaced;    // in all
-  bool isScanned = true;  // otherwise the bytes may be too low
-  std::optional<ColdProgress> cold;  // in all; none: there is no rule, and no live file is cold
+  uint64_t count = 0;     // The number of directories with a policy.
+  Misplaced misplaced;    // The total over all policies.
+  bool isScanned = true;  // If false, the byte counts may be too low.
+  std::optional<ColdProgress> cold;
+  // The total over all policies. Unset if there is no cold rule and no live file is cold.
+
   std::vector<PolicyReport> policies;
-  // The worst first, then those with cold data, then the oldest. Very deep ones are left out beyond a WalkBudget (L8).
+  // The policies with the most misplaced data come first, then those with cold data, then those of
+  // the oldest directories. The list ends early if very deep directories use up a WalkBudget (L8).
 };
 
 class PolicyService {
