@@ -1,6 +1,6 @@
 #pragma once
-// Forwards a restricted machine's call to the ordinary Session capability if a check allows it, and refuses it otherwise.
-// `context` is the incoming call, and `request` its sanitized copy.
+// Forwards a restricted machine's call to the ordinary Session capability if a check allows it, and
+// refuses it otherwise. `context` is the incoming call, and `request` its sanitized copy.
 //
 // Thread: the loop's. Owner: the restricted session; it outlives its promises.
 // Invariants: 2 and 3 of restricted_session.h.
@@ -42,7 +42,8 @@ class ConfinedCalls {
 
   template <typename Context, typename Request, typename Filter>
   kj::Promise<void> query(Context context, Request request, Check check, Filter filter) {
-    // filter(confinement, answer, results) removes from a successful reply what the session may not see.
+    // filter(confinement, answer, results) removes from a successful reply what the session may not
+    // see.
     if (verdict(check) != Errno::OK) return refuse(context, kj::mv(check));
     copyUnconfirmed(context, request);
     return request.send().then([this, context, check, filter](auto&& answer) mutable {
@@ -80,7 +81,7 @@ class ConfinedCalls {
   }
 
   kj::Promise<Errno> confirmedRefusal(Check check) {
-    // A question about no inode waits and counts like any call, and confirms the leadership (S4).
+    // A getattr of inode 0 waits and is counted like any call, and confirms the leadership (S4).
     // OVERLOADED makes the client ask again.
     return inner_.getattrRequest().send().then([this, check = kj::mv(check)](auto&& answer) {
       auto err = answer.getErr() == Errno::STALE ? verdict(check) : Errno::OK;

@@ -1,5 +1,5 @@
 #pragma once
-// What status, health checks and `dfs locks` show of the sessions. It changes nothing.
+// Reports on the sessions for status, health checks and `dfs locks`. It changes nothing.
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 
@@ -28,16 +28,18 @@ struct SessionStatus {
 
 struct LockReport {
   LockTable::Report lock;
-  std::string path;  // empty: it has no name any more
+  std::string path;  // Empty if the file has no name any more.
   std::string host;
   std::string mount;
 };
 
 struct RecallReport {
   LeaseTable::RecallStatus recall;
-  std::string path;     // of the inode; empty: it has no name any more
-  std::string host;     // of the holder
-  std::string fencing;  // the daemons that the end of the holder waits for; empty: it does not end
+  std::string path;  // The inode's path. Empty if the inode has no name any more.
+  std::string host;  // The holder's host.
+  std::string fencing;
+  // The storage daemons that have yet to fence the holder's ended session. Empty if the session is
+  // not ending.
 };
 
 class SessionReports {
@@ -56,8 +58,9 @@ class SessionReports {
 
   std::vector<SessionStatus> status();
   dfs::status::ClusterLoad load();
-  std::vector<RecallReport> recalls();                            // a hundred at most
-  std::vector<LockReport> locks(InodeId above, size_t locksMax);  // as LockTable::list
+  std::vector<RecallReport> recalls();  // Returns a hundred at most.
+  std::vector<LockReport> locks(InodeId above, size_t locksMax);
+  // The parameters are those of LockTable::list.
   void addHealth(std::vector<HealthSentence>& all);
 
  private:

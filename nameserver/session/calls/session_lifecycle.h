@@ -33,13 +33,15 @@ class SessionLifecycle {
 
   Task<Outcome<Attached>> attach(uint64_t connection, RpcCaller peer, AttachParams params,
                                  AttachResults results);
-  // Fills in all but the error and the Session capability.
+  // Fills in all of `results` except the error and the Session capability.
   Task<Errno> renew(CallOrigin caller, Rpc::RenewParams::Reader params,
                     Rpc::RenewResults::Builder results);
 
-  // These resolve when the end is committed, so they must not be among the calls that it cancels.
+  // These two resolve when the session's end is committed, so they must not be among the calls that
+  // the end cancels.
   Task<Errno> end(CallOrigin caller);
-  Task<Errno> died(RpcCaller peer, SessionId id);  // its process; STALE: not a session of that peer
+  Task<Errno> died(RpcCaller peer, SessionId id);
+  // Ends a session whose process has died. Fails with STALE if the session is not one of that peer.
 
  private:
   Errno checkAttach(const RpcCaller& peer, AttachParams params, AttachResults results);

@@ -1,6 +1,6 @@
 #pragma once
-// What lets clients talk to stores directly: preallocated ids, the cluster view, and the answers
-// that stores need to check a restricted client's access (A15).
+// The RPCs that let clients talk to stores directly: preallocated ids, the cluster view, and the
+// answers that stores need to check a restricted client's access (A15).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 
@@ -30,12 +30,15 @@ class StorageCalls {
                    Rpc::ViewResults::Builder results);
   Task<Errno> blockRights(schema::Registry::BlockRightsParams::Reader params,
                           schema::Registry::BlockRightsResults::Builder results);
-  Task<void> announceViews();  // for ever; a client that misses one asks with view()
+  Task<void> announceViews();
+  // Tells the clients of each new view, and never returns. A client that misses an announcement
+  // asks with view().
 
  private:
   Task<Outcome<Places>> place(CallOrigin caller, Rpc::AllotParams::Reader params);
   Task<bool> mayUse(CallOrigin caller, std::function<bool(StoragePolicy)> isWanted);
-  // A restricted session: such a policy is the default, or applies to something that it can write.
+  // For a restricted session, returns whether a policy that satisfies `isWanted` is the default
+  // policy, or applies to something that the session can write.
 
   Clock& clock_;
   Queries& queries_;

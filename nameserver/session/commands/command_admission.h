@@ -2,8 +2,8 @@
 // The first stage of CommandPipeline: waits until a command may be proposed, or refuses it.
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises and PendingCommands.
-// Invariant: no two commands in flight touch the same directory entry. So when a command is applied,
-// its names refer to the inodes whose leases were recalled for it (G6).
+// Invariant: no two commands in flight touch the same directory entry. So when a command is
+// applied, its names refer to the inodes whose leases were recalled for it (G6).
 
 #include "nameserver/session/calls/integrity_service.h"
 #include "nameserver/session/commands/needs.h"
@@ -15,15 +15,15 @@ namespace dfs {
 
 struct PendingCommand {
   // What one command holds on its way through the pipeline.
-  Needs needs;  // until it is admitted
+  Needs needs;  // Valid until the command is admitted.
   OutcomeMessage outcome;
-  // Until the reply is built:
+  // These are held until the reply is built.
   std::map<InodeId, kj::Own<LeaseTable::Hold>> holds;
   kj::Own<Watches::Change> invalidation;
-  // Until it is applied:
+  // These are held until the command is applied.
   LeaseBarrier::Closures closures;
   std::vector<kj::Own<QuotaAdmission::InFlight>> overdrafts;
-  kj::Own<void> inFlight;  // reserves its names, and marks the file's data as changing
+  kj::Own<void> inFlight;  // Reserves the command's names, and marks the file's data as changing.
 };
 
 class CommandAdmission {
@@ -42,17 +42,21 @@ class CommandAdmission {
   KJ_DISALLOW_COPY(CommandAdmission);
 
   Task<Errno> prepare(CallOrigin caller, schema::Command::Reader command, PendingCommand& pending);
-  // Recalls leases and waits for names and quotas. Throws OVERLOADED if its names keep changing.
+  // Recalls leases and waits for names and quotas. Throws OVERLOADED if the command's directory
+  // entries keep changing.
   // REQUIRES: `command` and `pending` outlive the task.
   Errno admit(CallOrigin caller, schema::Command::Reader command, PendingCommand& pending);
-  // OK: it is in flight. REQUIRES: no wait since prepare().
+  // If this returns OK, the command is in flight.
+  // REQUIRES: no wait since prepare().
 
  private:
   Task<void> acquireNeeds(SessionId id, schema::Command::Reader command, PendingCommand& pending);
   Task<Errno> awaitQuotas(SessionId id, schema::Command::Reader command);
   Task<Errno> acquireAtBorders(CallOrigin caller, schema::Command::Reader command,
                                PendingCommand& pending, bool hasQuotas);
-  bool isTrustedRelocation(CallOrigin caller, schema::Command::Reader command);  // no write for S8
+  bool isTrustedRelocation(CallOrigin caller, schema::Command::Reader command);
+  // Returns whether the command only relocates a file's blocks, for an unrestricted session. Write
+  // recovery does not count that as a conflicting write (S8).
   Errno check(CallOrigin caller, schema::Command::Reader command, PendingCommand& pending);
   void release(const Needs& needs);
 

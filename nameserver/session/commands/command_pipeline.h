@@ -1,6 +1,6 @@
 #pragma once
-// Session.apply: takes one mutation through its stages: prepare, admit, invalidate, propose, reply.
-// Session.sync waits until the applied ones are durable.
+// Serves Session.apply, which takes one mutation through its stages: prepare, admit, invalidate,
+// propose, reply. Also serves Session.sync, which waits until the applied mutations are durable.
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 
@@ -36,7 +36,8 @@ class CommandPipeline {
   Task<Errno> publishMany(CallOrigin caller, Rpc::PublishManyParams::Reader params,
                           Rpc::PublishManyResults::Builder results);
   using Calls = capnp::List<Rpc::ApplyParams>::Reader;
-  static bool arePublishes(Calls calls);  // and not too many
+  static bool arePublishes(Calls calls);
+  // Returns whether all calls are file commits, and there are at most kPublishesPerCallMax.
   kj::Promise<void> publishAll(CallOrigin caller, Calls calls,
                                capnp::List<Rpc::ApplyResults>::Builder replies);
   Task<Errno> sync(CallOrigin caller, Rpc::SyncParams::Reader params,

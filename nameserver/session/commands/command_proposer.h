@@ -3,8 +3,8 @@
 // applied.
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives `tasks`.
-// Invariant: a command keeps what it holds until its outcome is known, even if its RPC is cancelled,
-// because it may be applied at any time.
+// Invariant: a command keeps what it holds until its outcome is known, even if its RPC is
+// cancelled, because the command may be applied at any time.
 
 #include "nameserver/session/commands/command_admission.h"
 #include "nameserver/session/space/hole_audit.h"
@@ -29,11 +29,12 @@ class CommandProposer {
         tasks_(tasks) {}
   KJ_DISALLOW_COPY(CommandProposer);
 
-  Durable durabilityOf(CallOrigin caller, schema::Command::Reader command);  // Y9
+  Durable durabilityOf(CallOrigin caller, schema::Command::Reader command);
+  // Returns SOON if the reply may precede the sync of the log (Y9), and NOW otherwise.
   kj::Promise<kj::Own<PendingCommand>> propose(SessionId id, schema::Command::Reader command,
                                                Durable when, kj::Own<PendingCommand> pending);
   // Returns `pending` with its outcome. Throws DISCONNECTED or OVERLOADED; the client then retries.
-  // REQUIRES: no wait since it was admitted and its invalidation began.
+  // REQUIRES: no wait since the command was admitted and its invalidation began.
 
  private:
   using Done = kj::Own<kj::PromiseFulfiller<kj::Own<PendingCommand>>>;

@@ -2,7 +2,8 @@
 // The last stage of CommandPipeline: adds attributes, leases and the right to cache to an outcome.
 //
 // Thread: the loop's. Owner: Sessions, for one term.
-// Invariant: these come from the current state, because the outcome of a retry may be old (X1).
+// Invariant: these additions come from the current state, because the outcome of a retry may be old
+// (X1).
 
 #include "nameserver/session/calls/lease_grants.h"
 #include "nameserver/session/commands/command_admission.h"
@@ -26,11 +27,12 @@ class CommandReplies {
   void addAccessed(SessionId id, capnp::List<schema::Access>::Reader accesses,
                    Rpc::ApplyResults::Builder results);
   bool addRenamed(SessionId id, schema::Rename::Reader rename, Rpc::ApplyResults::Builder results);
-  // False: its names may not be cached.
-  void offerSource(SessionId id, InodeId file, Rpc::ApplyResults::Builder results);  // of a link
+  // Returns false if the client may not cache the names of the rename.
+  void offerSource(SessionId id, InodeId file, Rpc::ApplyResults::Builder results);
+  // Offers the lease of the source directory of a link: the directory that `file` is counted in.
   bool addInode(SessionId id, const InodeAttr& attr, bool created,
                 Rpc::ApplyResults::Builder results);
-  // False: another client holds it, or the session may not see it.
+  // Returns false if another client holds the inode's lease, or the session may not see the inode.
 
   Queries& queries_;
   OrphanPins& pins_;

@@ -1,13 +1,15 @@
 #pragma once
-// Session.applyInOrder: a batch of write-back commands. The client has acknowledged them to its
-// applications already, because it holds the leases of all that they touch (D). After a crash its
-// successor brings the batch, with Session.takeOver (U8).
+// Serves Session.applyInOrder, which applies a batch of write-back commands. The client has
+// acknowledged them to its applications already, because it holds the leases of all that they touch
+// (rules D). After a client's crash, its successor sends the batch with Session.takeOver (U8).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises and `tasks`.
 // Invariants:
-//   1. They are proposed without a wait between them, so they are applied in order.
-//   2. They never wait for a lease. The client answers a recall only after them, so that could deadlock.
-//   3. A restricted session has one batch in flight, which passes RestrictedBatch (A22).
+//   1. The commands of a batch are proposed without a wait between them, so they are applied in
+//      order.
+//   2. They never wait for a lease. That could deadlock, because the client answers a recall only
+//      after they are done.
+//   3. A restricted session has at most one batch in flight, which RestrictedBatch checks (A22).
 
 #include "common/async/waiting.h"
 #include "nameserver/session/commands/command_pipeline.h"
@@ -60,8 +62,10 @@ class OrderedCommands {
                     capnp::List<uint64_t>::Reader files, Rpc::TakeOverResults::Builder results);
   Task<void> addRestricted(CallOrigin sender, Commands commands, Batch& batch);
   void addAdmitted(SessionId id, Commands commands, Batch& batch);
-  bool add(SessionId id, Rpc::Ordered::Reader one, Batch& batch);  // false: a lease is missing
-  bool holdsLeases(SessionId id, Rpc::Ordered::Reader one);        // takes that of a new inode
+  bool add(SessionId id, Rpc::Ordered::Reader one, Batch& batch);
+  // Returns false if the session lacks a lease that the command needs.
+  bool holdsLeases(SessionId id, Rpc::Ordered::Reader one);
+  // Also takes the lease of an inode that the command creates.
   kj::Promise<void> propose(SessionId id, Commands commands, Batch& batch);
   static Task<void> keepUntilApplied(kj::Promise<void> applied, kj::Own<Batch> batch,
                                      kj::Own<kj::PromiseFulfiller<kj::Own<Batch>>> done);

@@ -1,5 +1,6 @@
 #pragma once
-// Which inodes a client's command brings under another storage policy. Their leases name the old one (J4).
+// Finds the inodes that a client's command brings under another storage policy. Their leases still
+// name the old policy (J4).
 //
 // Thread: the loop's. Functions of the applied state.
 
@@ -9,14 +10,17 @@
 namespace dfs {
 
 std::vector<InodeId> movedAcrossPolicies(Queries& queries, schema::Command::Reader command);
-// By a rename that the state machine will not refuse for that. These trees are drained beforehand.
+// Returns the inodes whose policy a rename into a mirror changes. The state machine refuses any
+// other rename of that kind. These trees are drained of leases beforehand.
 
 class RelinkedFiles {
-  // A file's policy follows from all its names. The holder may be waiting for the command that adds
-  // or removes one, so it is recalled afterwards.
+  // A file's policy follows from all its names. The lease holder may be waiting for the command
+  // that adds or removes a name, so the lease is recalled only after that command.
  public:
-  void add(Queries& queries, schema::Command::Reader command);  // before it is applied
-  void recallChanged(Queries& queries, LeaseService& leases);   // afterwards
+  void add(Queries& queries, schema::Command::Reader command);
+  // Call this before the command is applied.
+  void recallChanged(Queries& queries, LeaseService& leases);
+  // Call this after the commands are applied.
 
  private:
   std::vector<std::pair<InodeId, StoragePolicy>> files_;

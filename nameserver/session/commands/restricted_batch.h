@@ -1,12 +1,13 @@
 #pragma once
 // Checks one batch of a restricted session, command by command, before any is applied (A22).
 //
-// Thread: the loop's. Owner: the batch, until it is applied; what it is given outlives it.
+// Thread: the loop's. Owner: the batch, until it is applied. The constructor's arguments outlive
+// this object.
 // Invariants:
-//   1. Each inode of a command exists, and the session may hold it; or the batch creates it earlier,
-//      with a number that nobody else can use.
-//   2. No command gives an inode a privilege, or moves one out of sight or under another quota. So
-//      the verdicts hold whichever of the earlier commands fail.
+//   1. Each inode of a command either exists and may be held by the session, or is created earlier
+//      in the batch, with a number that nobody else can use.
+//   2. No command gives an inode a privilege, or moves an inode out of the session's sight or under
+//      another quota. So the verdicts hold whichever of the earlier commands fail.
 // REQUIRES: no other batch of the session is in flight.
 
 #include "nameserver/session/base/session_table.h"
@@ -26,20 +27,25 @@ class RestrictedBatch {
                   const LiveSession& session, size_t sessionsOfMachine);
   KJ_DISALLOW_COPY(RestrictedBatch);
 
-  // PERM: it may not be queued. STALE: it concerns an inode that the session may not hold.
-  // INVAL: the new inode's number is not the session's. X_DEV, QUOTA: a quota is in the way.
+  // Fails with PERM if a restricted session may not queue such a command, with STALE if the command
+  // concerns an inode that the session may not hold, with INVAL if the new inode's number is not
+  // the session's, and with X_DEV or QUOTA if a quota (for X_DEV, also a storage policy) is in the
+  // way.
   Errno admit(Confinement& confinement, schema::Command::Reader command);
-  bool isStillAdmitted(Confinement& confinement);  // after a wait, in which leases may have gone
+  bool isStillAdmitted(Confinement& confinement);
+  // Repeats the checks after a wait, during which leases may have been lost.
   bool mayMoveDirectory() const { return mayMoveDirectory_; }
 
  private:
-  using Move = std::pair<InodeId, InodeId>;  // from and to, as their nearest existing ancestors
+  using Move = std::pair<InodeId, InodeId>;
+  // The source and target directory of a rename, each as its nearest existing ancestor.
 
   Errno admitCreate(Confinement& confinement, schema::Create::Reader create);
   Errno admitRename(schema::Rename::Reader rename);
   bool crossesNoBorder(const Move& move);
   bool holds(Confinement& confinement, InodeId ino);
-  InodeId existingAncestor(uint64_t directory) const;  // or itself
+  InodeId existingAncestor(uint64_t directory) const;
+  // Returns the directory itself, unless this batch creates it.
 
   Queries& queries_;
   LeaseTable& leases_;
@@ -50,7 +56,7 @@ class RestrictedBatch {
 
   std::set<InodeId> existing_;
   std::set<Move> moves_;
-  std::map<InodeId, InodeId> created_;  // with its nearest existing ancestor
+  std::map<InodeId, InodeId> created_;  // Maps each new inode to its nearest existing ancestor.
   std::vector<kj::Own<QuotaAdmission::InFlight>> overdrafts_;
   bool mayMoveDirectory_ = false;
 };

@@ -1,6 +1,7 @@
 #pragma once
-// Keeps the commands that a lone name server answers before they are on its disk repeatable, and
-// applies them again when their senders bring them back after a power cut (Y9).
+// A lone name server answers some commands before they are on its disk. This class keeps those
+// commands repeatable, and applies them again when their senders resend them after a power cut
+// (Y9).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 // Invariants:
@@ -35,9 +36,10 @@ class UnsyncedCommands {
   KJ_DISALLOW_COPY(UnsyncedCommands);
 
   bool isRepeatable(SessionId id, schema::Command::Reader command);
-  // For a command of Session.apply. One that is not repeatable must be synced before its reply.
+  // Applies to a command of Session.apply. A command that is not repeatable must be synced before
+  // its reply.
   [[nodiscard]] bool noteApplied(SessionId id, const std::set<InodeId>& touched);
-  // True: the reply must wait for Replicator::settled(), to keep invariant 1.
+  // Returns true if the reply must wait for Replicator::settled(), to keep invariant 1.
 
   Task<Errno> applyAgain(CallOrigin caller, Rpc::ApplyAgainParams::Reader params,
                          Rpc::ApplyAgainResults::Builder results);

@@ -17,15 +17,19 @@ class ClientCaches final : private SessionObserver {
 
   Watches& watches() { return watches_; }
 
-  // Both register what they allow, so it is invalidated before it changes.
+  // These two register what they allow the client to cache, so that it is invalidated before it
+  // changes.
   bool allowAttributes(SessionId id, const InodeAttr& attr, InodeId listedIn = {});
   void allowNames(SessionId id, InodeId directory, schema::Keep::Builder keep);
-  // directory 0: the reply has no names. Also sets the count that every Keep needs.
+  // `directory` is 0 if the reply has no names. Also sets the count that every Keep needs.
 
   void widenRemoval(SessionId id, bool wantsLease, std::vector<Touched>& touched);
-  // For a session that removes a tree, adds what it will probably remove next (D7). REQUIRES: touchedBy() of an unlink.
+  // For a session that is removing a tree, adds to `touched` what the session will probably remove
+  // next (D7).
+  // REQUIRES: `touched` is the result of touchedBy() for an unlink.
   kj::Promise<void> prepareHandover();
-  // Notifies all clients (M7), and waits half a second at most. May outlive this object.
+  // Tells all clients that the leader is about to hand over (M7), and waits half a second at most.
+  // The promise may outlive this object.
 
  private:
   void sessionEnded(SessionId id, bool clean) override { watches_.ended(id, clean); }

@@ -1,9 +1,12 @@
 #pragma once
-// Inodes whose lease is not offered at once, because another session would probably recall it (D6): those that were recalled lately, and
-// the root. One of them is offered only to a session that has had it to itself for a while.
-// Also the sessions that are removing a tree which others have cached or recalled, and may take it from them (D7).
+// Tracks the inodes whose lease is not offered at once, because another session would probably
+// recall it (D6): those that were recalled lately, and the root. Such an inode is offered only to a
+// session that has been its sole user for a while.
+// Also tracks the sessions that are removing a tree which others have cached or recalled. Such a
+// session may take the tree from the others (D7).
 //
-// Thread: the loop's. Owner: LeaseTable. Times are bootMs. All of this is policy: no answer is unsafe.
+// Thread: the loop's. Owner: LeaseTable. Times are bootMs. All of this is policy, so no answer can
+// harm correctness.
 
 #include "common/base/ids.h"
 
@@ -15,13 +18,15 @@ class Contention {
  public:
   void recalled(InodeId ino, SessionId holder, uint64_t nowMs);
   void used(InodeId ino, SessionId session);
-  void changed(InodeId ino,
-               SessionId session);  // counts as a refusal: another client still caches it
-  bool mayOffer(InodeId ino, SessionId session);  // counts the refusal
+  void changed(InodeId ino, SessionId session);
+  // Notes that the session changed an inode which another client still caches. This counts as a
+  // refused offer.
+  bool mayOffer(InodeId ino, SessionId session);  // If it returns false, it counts the refusal.
   bool isContended(InodeId ino, SessionId session) const;
 
   void removed(SessionId session, bool wasHindered, uint64_t nowMs);
-  // A name. wasHindered: by another session's cache or recall.
+  // Notes that the session has removed a name. `wasHindered` says whether another session's cache
+  // or recall was in the way.
   bool isRemovingTree(SessionId session) const;
   bool mayPreempt(InodeId ino, SessionId session) const;
 
@@ -31,7 +36,7 @@ class Contention {
   struct Contended {
     uint64_t recalledMs = 0;
     SessionId lastUser = {};
-    uint32_t refusals = 0;  // since anybody else used it
+    uint32_t refusals = 0;  // Counted since any other session used the inode.
     uint64_t lastUse = 0;   // a value of uses_
     uint64_t lastUseByOther = 0;
   };

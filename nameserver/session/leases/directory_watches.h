@@ -1,8 +1,10 @@
 #pragma once
-// Which sessions may cache the files of which directories, without a record for each file (M8). Only files with one name count.
+// Records which sessions may cache the files of which directories, without a registration for each
+// file (M8). This covers only files with one name.
 //
 // Thread: the loop's. Owner: Watches.
-// Invariant: watchersOf() may name sessions that have nothing of the file, and omits none that was told of it through its directory.
+// Invariant: watchersOf() may name sessions that cache nothing of the file, but omits no session
+// that was allowed to cache the file through its directory.
 
 #include "common/base/ids.h"
 
@@ -19,8 +21,10 @@ namespace dfs {
 
 class DirectoryWatches {
  public:
-  using DirectoryOf = kj::Function<InodeId(InodeId)>;  // 0 unless it is a file with one name
-  static constexpr size_t kExcludedMin = 16'384;  // so many are remembered, or up to twice that
+  using DirectoryOf = kj::Function<InodeId(InodeId)>;
+  // Returns the directory of a file with one name, and 0 for any other inode.
+  static constexpr size_t kExcludedMin = 16'384;
+  // At least so many of the latest excluded files are remembered, and at most twice as many.
 
   explicit DirectoryWatches(DirectoryOf directoryOf) : directoryOf_(kj::mv(directoryOf)) {}
 
@@ -31,10 +35,12 @@ class DirectoryWatches {
   bool isWatched(InodeId directory) const { return watchers_.contains(directory.value); }
 
   InodeId watchedThrough(SessionId id, InodeId file, InodeId directory = {});
-  // Its directory, if that session watches the file there; else 0. directory: if the caller knows it.
+  // Returns the file's directory if the session watches the file through it, and 0 otherwise. Pass
+  // `directory` if it is known, to save a lookup.
   std::vector<SessionId> watchersOf(InodeId file);
   void exclude(InodeId file);
-  // For some time no directory stands for it. REQUIRES: it has a record of its own for each session that may cache it.
+  // For some time, no directory's registration covers the file.
+  // REQUIRES: the file has a registration of its own for each session that may cache it.
 
  private:
   bool isExcluded(InodeId file) const;

@@ -1,9 +1,11 @@
 #pragma once
-// Chooses the data version that clients are told, so that it outlasts this leader where the log proves that (V13).
+// Chooses the data version that clients are told, so that the version stays valid under later
+// leaders wherever the log proves that the data has not changed (V13).
 //
 // Thread: the loop's. Owner: LeaseService, for one term.
-// Invariant: a file that may have a writer has the leader's count (DataVersions), which is stored when that writer's record is removed.
-// Any other has its stored count. Without a data epoch, all versions are the leader's and contain its term.
+// Invariant: a file that may have a writer has the leader's count (DataVersions), which is stored
+// when that writer's record is removed. Any other file has its stored count. Without a data epoch,
+// all versions are the leader's and contain its term.
 
 #include "nameserver/meta/queries.h"
 #include "nameserver/session/base/holders.h"
@@ -22,7 +24,7 @@ class DurableVersions {
 
   void toWire(InodeId ino, schema::DataVersion::Builder to);
   void leaseEnded(InodeId ino);
-  void tick();  // throws, to end the term, before its counts are used up
+  void tick();  // Throws, to end the term, before the term's version counts are used up.
 
  private:
   void followEpoch();
@@ -33,8 +35,9 @@ class DurableVersions {
   DataVersions& versions_;
   uint64_t epoch_;
   std::set<InodeId> olderLeases_;
-  // They may have begun in another epoch. Each commit gives the holder's pages the newest version, also those whose bytes were given up,
-  // so the version moves when such a lease ends.
+  // The leases that may have begun in another data epoch. Each commit gives the holder's cached
+  // pages the newest version, even pages whose bytes were discarded, so the version advances when
+  // such a lease ends.
 };
 
 }  // namespace dfs

@@ -25,15 +25,17 @@ class LeaseBarrier {
         tasks_(tasks) {}
   KJ_DISALLOW_COPY(LeaseBarrier);
 
-  // A tree includes its top, which may also be a file. These two recall what is held now.
+  // A tree includes its top, which may also be a file. These two recall the leases that are held
+  // now.
   kj::Promise<void> recallAll(InodeId top);
   kj::Promise<void> recallDirectories(InodeId top, SessionId except);
-  // Their holders may have removals that they have not sent yet (D3).
+  // The holders of directory leases may have removals that they have not sent yet (D3).
   Task<void> recallEvenIfStuck(std::vector<InodeId> files);
-  // It waits for writes that are replayed (S8), but not for those that are stuck (G17).
+  // Waits for writes that are being replayed (S8), but not for writes that are stuck on a chain
+  // that is down (G17).
 
   class Closure {
-    // While it lives, blocks() is true in its tree.
+    // While a Closure exists, blocks() returns true for every inode in its tree.
    public:
     Closure(LeaseBarrier& barrier, InodeId top)
         : barrier_(barrier), place_(barrier.closed_.insert(top)) {}
@@ -46,21 +48,22 @@ class LeaseBarrier {
   };
   using Closures = std::map<InodeId, kj::Own<Closure>>;
   kj::Promise<bool> drain(InodeId top, Closures& closures, uint64_t patienceMs);
-  // Closes the tree, and recalls until nothing is held there. False: that took too long.
+  // Closes the tree to grants, and recalls until no lease is held there. Returns false if that
+  // takes longer than the timeout `patienceMs`.
 
   kj::Promise<Outcome<uint64_t>> proposeDrained(InodeId top, CommandMessage command);
-  // The command is applied while nobody holds a lease in the tree; returns its outcome's count.
-  // BUSY: the tree did not drain. It goes on if the promise is dropped.
+  // Applies the command while nobody holds a lease in the tree, and returns its outcome's count.
+  // Fails with BUSY if the tree did not drain. The work continues even if the promise is dropped.
 
   std::set<SessionId> holdersIn(InodeId top);
-  std::vector<InodeId> suspendedIn(
-      InodeId top);  // files with writes that a drain did not get (G17)
+  std::vector<InodeId> suspendedIn(InodeId top);
+  // Returns the files with suspended writes, which a drain could not get committed (G17).
 
-  // --- for those who grant leases
+  // --- for callers that grant leases
   bool blocks(InodeId ino);
   kj::Promise<void> changed() { return changed_.next(); }
 
-  // --- for those who propose a link or a rename, which may bring a leased inode into a tree
+  // --- for callers that propose a link or a rename, which may bring a leased inode into a tree
   bool pausesMoves() const { return pausing_ > 0; }
   kj::Promise<OutcomeMessage> trackMove(kj::Promise<OutcomeMessage> proposed);
   // REQUIRES: !pausesMoves().
@@ -68,7 +71,8 @@ class LeaseBarrier {
  private:
   std::vector<InodeId> heldIn(InodeId top);
   Task<void> recall(std::vector<InodeId> inos, bool evenIfStuck);
-  kj::Promise<bool> awaitReplays(std::vector<InodeId> files);  // until they have begun
+  kj::Promise<bool> awaitReplays(std::vector<InodeId> files);
+  // Waits until the replays of these files have begun. Returns false on a timeout.
   Task<void> recallUntilFree(InodeId top, Closures& closures);
   Task<bool> drainWithBreaks(InodeId top, Closures& closures, uint64_t untilMs);
   kj::Promise<bool> endsWithin(uint64_t patienceMs, kj::Promise<void> work);

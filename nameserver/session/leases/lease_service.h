@@ -25,14 +25,18 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   LeaseTable& table() { return table_; }
   DataVersions& versions() { return versions_; }
   void describeVersion(InodeId ino, schema::DataVersion::Builder to) { durable_.toWire(ino, to); }
-  // The session holds the lease, and may write from now on: by a grant, or since it has created or reclaimed the file.
+  // Notes that the session holds the lease and may write from now on, because it was granted the
+  // lease, or has created or reclaimed the file.
   void noteGranted(InodeId ino, SessionId id);
-  bool grantIsLogged(InodeId ino, SessionId id) const;  // its reply would wait for an entry (S9)
-  void replying(CallOrigin caller, InodeId ino,
-                uint64_t sequence);  // with that grant; 0: none (G5)
+  bool grantIsLogged(InodeId ino, SessionId id) const;
+  // Returns whether the reply to such a grant would wait for a log entry (S9).
+  void replying(CallOrigin caller, InodeId ino, uint64_t sequence);
+  // Notes that a reply with the grant `sequence` is being sent, so that a recall may follow it
+  // (G5). Zero means that the reply has no grant.
   void noteCreated(InodeId ino, SessionId id);
   LastUsers& writers() { return writers_; }
-  std::optional<Confinement> confinementOf(SessionId id);  // none: unrestricted, or gone
+  std::optional<Confinement> confinementOf(SessionId id);
+  // Returns nothing if the session is unrestricted or does not exist.
   uint64_t recallsSent() const { return recallsSent_; }
 
   Errno release(CallOrigin caller, Rpc::ReleaseParams::Reader params,
@@ -41,19 +45,23 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
                   Rpc::ReleasingResults::Builder results);
 
   bool reclaim(SessionId id, Rpc::Claim::Reader claim, std::optional<Confinement>& confinement);
-  // False: the session does not hold that lease, and a recall tells it so.
+  // Returns false if the session does not hold that lease. Unless the inode is new, a recall then
+  // tells the client so.
   void finishReclaim(SessionId id, const std::set<InodeId>& reclaimed);
-  // Releases its other leases. The files in which it has suspended writes stay reserved (G17).
+  // Releases the session's leases that are not in `reclaimed`. The files in which the session has
+  // suspended writes stay reserved (G17).
   void noteAcquiring(InodeId ino, SessionId id) { unconfirmed_.erase({id, ino}); }
-  // The call ends with a grant, with the end of the reservation, or with a new attach.
+  // Keeps the session's reservation of the file from expiring. Its acquire call ends with a grant,
+  // with the end of the reservation, or with a new attach.
 
-  Task<void> recall(InodeId ino);  // resolves once nobody has held it for a moment
+  Task<void> recall(InodeId ino);  // Resolves once the lease has been free for a moment.
   kj::Promise<void> recall(const std::vector<InodeId>& inos);
   void startRecall(InodeId ino) { tasks_.add(recall(ino)); }
-  void askBack(
-      InodeId ino);  // a recall that is given up, or not begun, before it would evict anybody
+  void askBack(InodeId ino);
+  // Starts a best-effort recall, which is skipped or abandoned before it would evict the holder.
   kj::Promise<bool> holderAnswers(InodeId ino, SessionId asking);
-  // Within two seconds; true if no other session holds it. Unlike a recall, this evicts nobody.
+  // Returns whether the lease holder answers within two seconds, or true if no other session holds
+  // the lease. Unlike a recall, this evicts nobody.
   void noteDirectoryMoved() { directoryMoved_ = true; }
   // The next tick recalls the leases that have left a restricted session's subtree (A14).
   void tick();
@@ -81,15 +89,17 @@ class LeaseService final : private RecallSender, private SessionObserver, privat
   GracePeriod& grace_;
   Holders& holders_;
   kj::TaskSet& tasks_;
-  const uint64_t sequenceBase_;  // above the grants of earlier terms, below those of this one
+  const uint64_t sequenceBase_;
+  // Above the grant numbers of earlier terms, and below those of this term.
   LeaseTable table_;
   DataVersions versions_;
   DurableVersions durable_;
   LastUsers writers_;
   std::set<InodeId> askedBack_;
   std::map<std::pair<SessionId, InodeId>, uint64_t> unconfirmed_;
-  // Reservations that a reconnect has left in doubt, with the time since when (bootMs). The release
-  // that should have ended one may be lost, so it expires unless its session asks for the file.
+  // Reservations that a reconnect has left in doubt, with the time at which the doubt began
+  // (bootMs). The release that should have ended such a reservation may be lost, so the reservation
+  // expires unless its session asks for the file.
   bool logsSuspensions_ = false;
   bool directoryMoved_ = false;
   uint64_t recallsSent_ = 0;

@@ -1,14 +1,18 @@
 #pragma once
-// What clients answer from memory (M): of each inode the sessions that were told of it and may say so again without asking. Before it
-// changes they are told to forget it, and are waited for.
+// The cache registrations (rules M). For each inode, records the sessions that may serve it from
+// their metadata cache without asking. Before the inode changes, these sessions are sent an
+// invalidation, and the change waits for them.
 //
-// Thread: the loop's. Owner: ClientCaches. Begins empty with each term: nothing changes before every client has attached again or can answer
-// nothing from memory any more (S5), and who attaches has forgotten all.
+// Thread: the loop's. Owner: ClientCaches. It begins empty with each term. That is safe because
+// nothing changes until every client has attached again or has lost the right to use its cache
+// (S5), and a client empties its cache before it attaches.
 // Invariants:
-//   1. While a Change of an inode exists, no client may cache what it is told of that inode. A change of access times is the exception,
-//      because they are announced afterwards (M11).
-//   2. Who does not answer is waited for no longer than he may answer from memory: kMemoryMs after his last renewal.
-//   3. A file that is watched through its directory gets records of its own when a Change of it begins, so before it can move (M8).
+//   1. While a Change of an inode exists, no client may cache what it is told of that inode. A
+//      change of access times is the exception, because they are announced afterwards (M11).
+//   2. A change waits for a client that does not answer only as long as the client may use its
+//      cache: until kMemoryMs after its last renewal.
+//   3. A file that is watched through its directory gets registrations of its own when a Change of
+//      the file begins, and so before it can move (M8).
 
 #include "common/async/background_tasks.h"
 #include "common/async/task.h"
@@ -31,28 +35,28 @@ namespace dfs {
 
 inline constexpr uint64_t kMemoryPeriodMs =
     kMemoryMs * (1000 + kDriftPerMille) / 1000 + kLeaseMarginMs;
-inline constexpr uint64_t kKernelMs =
-    500;  // for which a mount lets its kernel go by names and attributes (V4, V5)
+inline constexpr uint64_t kKernelMs = 500;
+// How long a mount lets its kernel use cached names and attributes without asking (V4, V5).
 
 class Watches final {
  public:
   struct Drop {
-    // Neither: of everything.
+    // An invalidation. If both lists are empty, it covers everything.
     std::vector<InodeId> inos = {};
-    std::vector<Touched> entries = {};  // their directories stay watched
+    std::vector<Touched> entries = {};  // The directories of these entries stay watched.
 
     bool isOfEverything() const { return inos.empty() && entries.empty(); }
   };
-  using Dropped = std::vector<InodeId>;  // as in the answer
+  using Dropped = std::vector<InodeId>;  // The inodes that the client's reply reports as dropped.
   using Send = kj::Function<kj::Promise<Dropped>(SessionId, uint64_t, const Drop&)>;
-  // Callback.drop. Resolves when it is answered; its failure counts as silence.
+  // Sends Callback.drop, and resolves when the client answers. A failure counts as no answer.
   struct AccessTime {
     InodeId ino;
     Time atime, ctime;
   };
   using Announce =
       kj::Function<kj::Promise<void>(SessionId, uint64_t, const std::vector<AccessTime>&)>;
-  // Callback.accessed, likewise.
+  // Sends Callback.accessed, and resolves when the client answers.
 
   class Change {
    public:
@@ -60,20 +64,23 @@ class Watches final {
     ~Change() noexcept(false);
     KJ_DISALLOW_COPY(Change);
     kj::Promise<void> forgotten() { return kj::mv(forgotten_); }
-    // Once: nobody answers from memory of it any more.
+    // Resolves when no client serves the affected state from its cache any more. Call this only
+    // once.
     bool waits() const { return waits_; }
-    uint64_t count() const { return count_; }  // schema::Keep.count, for who changes it
+    uint64_t count() const { return count_; }
+    // Returns schema::Keep.count for the session that makes the change.
     void accessesCommitted(const std::vector<AccessTime>& times) {
       watches_.announce(times, reader_);
     }
     void created(InodeId directory, InodeId file) { watches_.noteNew(directory, file); }
-    // REQUIRES: it is a Change of that directory, and the file did not exist when it began.
+    // REQUIRES: this is a Change of that directory, and the file did not exist when the Change
+    // began.
 
    private:
     friend class Watches;
     Watches& watches_;
     const std::vector<Touched> what_;
-    SessionId reader_;  // whose access times are all that changes; else 0
+    SessionId reader_;  // The reading session, if only access times change. Otherwise 0.
     uint64_t count_ = 0;
     bool waits_ = false;
     kj::Promise<void> forgotten_ = kj::READY_NOW;
@@ -87,23 +94,30 @@ class Watches final {
   KJ_DISALLOW_COPY(Watches);
 
   bool overtaken(SessionId id, uint64_t remembers);
-  // By a later attach of the same client.
+  // Returns whether a later attach of the same client has overtaken the attach that carries
+  // `remembers`.
   void attached(SessionId id, uint64_t remembers, size_t cachedMax = 0);
   // The parameters are those of NameServer.attach.
   void renewed(SessionId id);
-  void ended(SessionId id, bool clean);  // clean: it answers nothing any more
+  void ended(SessionId id, bool clean);
+  // `clean` means that the client serves nothing from its cache any more.
   void died(SessionId id);
-  // Its process: only its kernel may still answer something, for kKernelMs.
+  // Notes that the client's process has died. Only its kernel may still use cached state, for
+  // kKernelMs.
   void tick();
-  // Forgets those that have ended and answer nothing any more.
+  // Forgets the sessions that have ended and may not use their caches any more.
 
   bool mayKeep(SessionId id, InodeId ino);
-  // What it is being told of the inode. True: it is watched from now on.
+  // Returns whether the session may cache what it is being told of the inode. If so, the inode is
+  // watched from now on.
   bool mayKeepFile(SessionId id, InodeId file, InodeId directory = {});
-  // The same for a file with one name, whose directory may do. directory: if the caller knows it.
-  void watchFilesOf(SessionId id, InodeId directory);  // before it is told of many
-  void noteNew(InodeId directory, InodeId file);       // nobody can have been told of it
-  bool watchedBy(SessionId id, InodeId ino);           // by a record of its own
+  // The same for a file with one name, for which the registration of its directory may suffice.
+  // Pass `directory` if it is known.
+  void watchFilesOf(SessionId id, InodeId directory);
+  // Call this before the session is told of many files in the directory.
+  void noteNew(InodeId directory, InodeId file);
+  // Notes a new file, which no session can have cached yet.
+  bool watchedBy(SessionId id, InodeId ino);  // Counts only a registration of the inode itself.
   bool watchedByOther(SessionId id, InodeId ino);
   uint64_t count(SessionId id);
   uint64_t lastDrop(SessionId id);
@@ -111,38 +125,41 @@ class Watches final {
                         const std::vector<InodeId>& forgot = {});
   kj::Own<Change> beginAccesses(std::vector<Touched> what, SessionId by);
   uint64_t accessesApplied(SessionId by);
-  // The count for its reply: what that session was told meanwhile has older times, and must not be cached after it.
+  // Returns the count for the reply to a commit of access times. What the session was told
+  // meanwhile has older times, and must not be cached after that reply.
   size_t size() const { return told_.size() + directories_.size(); }
 
  private:
   struct Watcher final : public kj::Refcounted {
     uint64_t remembers = 0;
-    size_t limit =
-        kWatchesMax;  // of inodes, and likewise of directories that stand for their files
-    size_t unansweredTimes = 0;  // that were announced to it
+    size_t limit = kWatchesMax;
+    // The most inodes that may be watched, and likewise the most directories whose files may be.
+    size_t unansweredTimes = 0;  // Access times that were announced and not acknowledged yet.
     bool ended = false;
-    bool full = false;  // being told to forget all
+    bool full = false;  // The session is being told to drop its whole cache.
     uint64_t attaches = 0;
-    uint64_t count = 0;     // changes that have concerned it, its own ones too
-    uint64_t lastDrop = 0;  // the last of them that it had to be told of
-    uint64_t untilMs = 0;   // it answers from memory no longer
-    std::unordered_map<uint64_t, uint64_t>
-        inodes;                             // with Watches::uses_ when it was last told of each
-    std::unordered_set<uint64_t> evicting;  // of these; it is being told to forget them
+    uint64_t count = 0;  // Counts the changes that have concerned the session, including its own.
+    uint64_t lastDrop = 0;  // The last of these changes that needed an invalidation.
+    uint64_t untilMs = 0;   // From this time on, the session may not use its cache.
+    std::unordered_map<uint64_t, uint64_t> inodes;
+    // Maps each watched inode to the value of Watches::uses_ when the session was last told of it.
+    std::unordered_set<uint64_t> evicting;
+    // Those of `inodes` that the session is being told to drop.
     Signal attachedAgain;
   };
 
   Watcher* find(SessionId id);
-  Watcher* findKeeper(SessionId id, InodeId ino);  // null: it may not keep that now
+  Watcher* findKeeper(SessionId id, InodeId ino);
+  // Returns null if the session may not cache that inode now.
   void add(SessionId id, Watcher& watcher, InodeId ino);
-  void addRecordsFor(InodeId file);  // invariant 3
+  void addRecordsFor(InodeId file);  // Keeps invariant 3.
   void dropEverything(SessionId id, Watcher& watcher);
   void announce(const std::vector<AccessTime>& times, SessionId by);
   Task<void> drop(SessionId id, Drop what);
   Task<void> evictOldest(SessionId id);
   void beginAnew(SessionId id, Watcher& watcher);
   void forgetAll(SessionId id, Watcher& watcher);
-  void remove(SessionId id, uint64_t ino);  // from told_
+  void remove(SessionId id, uint64_t ino);  // Removes the registration from told_.
 
   Env& env_;
   Send send_;

@@ -1,5 +1,6 @@
 #pragma once
-// Lets a `stat` learn from a file's writer what its uncommitted writes change, in place of a recall (G15).
+// Lets a `stat` learn from a file's writer what its uncommitted writes change, in place of a recall
+// (G15).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 // Invariant: a report is never stored or cached, and shows no size but the committed one (Y1),
@@ -14,7 +15,7 @@ class WriterReports {
  public:
   struct Report {
     SessionId writer;
-    uint64_t sequence = 0;  // of its grant
+    uint64_t sequence = 0;  // The number of the writer's grant.
     uint64_t size = 0, allocated = 0;
     std::optional<Time> mtime = {};
     bool isStuck = false;
@@ -25,10 +26,11 @@ class WriterReports {
   KJ_DISALLOW_COPY(WriterReports);
 
   kj::Promise<std::optional<Report>> ask(InodeId ino);
-  // Null if the holder declines, does not know the call, or takes more than a second.
-  kj::Promise<void> pause();  // before the writer is asked again
+  // Returns null if the holder declines, does not know the call, or takes more than a second.
+  kj::Promise<void> pause();  // Waits until the writer may be asked again.
   bool apply(const Report& report, InodeAttr& committed);
-  // Also moves the file's data version. False: the report is outdated or implausible.
+  // Applies the report to `committed`, and advances the file's data version. Returns false if the
+  // report is outdated or implausible.
 
  private:
   Clock& clock_;

@@ -1,7 +1,9 @@
 #pragma once
-// Which session decides on the POSIX locks of which file by itself (G13). What LockTable has of such a file is out of date.
+// Records lock delegations: which session decides by itself on the POSIX locks of which file (G13).
+// LockTable's entries for such a file are out of date.
 //
-// Thread: the loop's. Owner: LockService. Memory only: a client's claims end its delegations. Times are bootMs.
+// Thread: the loop's. Owner: LockService. The state is in memory only, because a client's reclaim
+// ends its delegations. Times are bootMs.
 
 #include "common/async/waiting.h"
 #include "common/base/ids.h"
@@ -15,14 +17,17 @@ namespace dfs {
 class LockDelegates {
  public:
   bool add(InodeId ino, SessionId session);
-  // False: another has it, it was wanted lately, or the session has too many.
+  // Returns false if another session has the delegation, another session wanted the file lately, or
+  // this session has too many delegations.
   void remove(InodeId ino);
-  kj::Promise<void> removed() { return removed_.next(); }  // any
+  kj::Promise<void> removed() { return removed_.next(); }  // Resolves when any delegation ends.
 
-  SessionId of(InodeId ino) const;                                    // 0: nobody
-  std::vector<InodeId> files(SessionId session = SessionId()) const;  // 0: of all
+  SessionId of(InodeId ino) const;  // Returns 0 if the file is not delegated.
+  std::vector<InodeId> files(SessionId session = SessionId()) const;
+  // Returns the files that are delegated to the session, or to any session if `session` is 0.
 
-  void wanted(InodeId ino, uint64_t nowMs) { wantedAtMs_[ino] = nowMs; }  // by another session
+  void wanted(InodeId ino, uint64_t nowMs) { wantedAtMs_[ino] = nowMs; }
+  // Notes that a session other than the delegate wants the file's locks.
   void tick(uint64_t nowMs);
 
  private:

@@ -3,8 +3,8 @@
 // (G14), reclaims, breaking (G16), and the eviction of holders that block others (S2).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
-// Invariant: the table grants a lock at once, but tells its client after a confirmation of leadership
-// (S4). If the caller has gone by then, the lock stays until a reclaim omits it.
+// Invariant: the table grants a lock at once, but the client is told only after a confirmation of
+// leadership (S4). If the caller has gone by then, the lock stays until a reclaim omits it.
 
 #include "nameserver/session/base/grace_period.h"
 #include "nameserver/session/base/holders.h"
@@ -37,12 +37,13 @@ class LockService final : private SessionObserver, private Holders::Source {
 
   bool reclaim(SessionId id, const std::vector<FileLock>& locks,
                const std::vector<SessionId>& predecessors);
-  // The session then holds exactly these, and no delegation; its predecessors hold nothing.
-  // False: one belongs to another session. REQUIRES: the predecessors are live and disconnected.
+  // Afterwards the session holds exactly these locks and no delegation, and its predecessors hold
+  // nothing. Returns false if one of the locks belongs to another session.
+  // REQUIRES: the predecessors are live and disconnected.
   Task<void> recallDelegations();  // waits a second at most
   enum class Broken { BY_CLIENT, WITH_SESSION };
   Task<Outcome<Broken>> breakLocks(SessionId id, FileLock holder, bool force);
-  // As Admin.breakLocks. REQUIRES: the grace period is over.
+  // Implements Admin.breakLocks. REQUIRES: the grace period is over.
   void tick();
 
   const LockTable& table() const { return table_; }
@@ -53,8 +54,8 @@ class LockService final : private SessionObserver, private Holders::Source {
   struct Break {
     SessionId session;
     FileLock holder;
-    std::optional<Broken> result =
-        {};  // set as soon as it holds nothing: it may lock again at once
+    std::optional<Broken> result = {};
+    // Set as soon as the owner holds no lock on the file, because it may lock again at once.
     bool isAsking = false;
     Signal changed = {};
     kj::Promise<void> asked = nullptr;
@@ -67,7 +68,8 @@ class LockService final : private SessionObserver, private Holders::Source {
   bool exists(CallOrigin caller, InodeId ino);
   void noteGranted(SessionId id, const FileLock& lock);
   void wakeWaiters();
-  Task<void> awaitReclaims(InodeId ino);  // of the sessions that may have locked it
+  Task<void> awaitReclaims(InodeId ino);
+  // Waits for the reclaims of the sessions that may have locked the file.
   bool isDelegatedToOther(SessionId id, const FileLock& lock);
   void sendRecall(InodeId ino);
   Task<void> recallDelegation(InodeId ino);
@@ -89,9 +91,11 @@ class LockService final : private SessionObserver, private Holders::Source {
   LockPollers pollers_;
   std::list<Break> breaks_;
   LastUsers lockers_;
-  std::map<SessionId, std::set<InodeId>> presumed_;  // locked under an earlier leader (S9)
-  std::map<uint64_t, Waiter*> waitersByNumber_;      // as the table knows them
-  std::map<std::pair<SessionId, uint64_t>, Waiter*> waitersByTicket_;  // as their clients do
+  std::map<SessionId, std::set<InodeId>> presumed_;
+  // The files that each session may have locked under an earlier leader (S9).
+  std::map<uint64_t, Waiter*> waitersByNumber_;  // Keyed by the number that the table gave them.
+  std::map<std::pair<SessionId, uint64_t>, Waiter*> waitersByTicket_;
+  // Keyed by the ticket that their client chose.
 };
 
 }  // namespace dfs

@@ -1,6 +1,7 @@
 #pragma once
-// Keeps an SQLite database in WAL mode to one mount at a time (V11). Its connections share the file DATABASE-shm as memory, which is
-// coherent within one kernel only. FUSE does not report mappings, so SQLite is recognised by its locks.
+// Keeps an SQLite database in WAL mode to one mount at a time (V11). The database's connections
+// share the file DATABASE-shm as memory, which is coherent within one kernel only. FUSE does not
+// report mappings, so SQLite is recognised by its locks.
 //
 // Thread: the loop's. No state of its own.
 
@@ -11,7 +12,7 @@ namespace dfs {
 
 std::vector<SessionId> otherWalUsers(Queries& queries, const LockTable& locks, SessionId session,
                                      const FileLock& lock);
-// If SQLite takes this lock to begin using a database: the other sessions that have it open in WAL mode. The lock must be refused
-// if there are any.
+// If this is a lock that SQLite takes to begin using a database, returns the other sessions that
+// have the database open in WAL mode. The lock must be refused if there are any.
 
 }  // namespace dfs

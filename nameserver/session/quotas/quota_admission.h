@@ -1,6 +1,7 @@
 #pragma once
-// What the leader does for quotas before it proposes a client's command. The state machine refuses
-// what exceeds the totals; this covers what it cannot know (Q4, Q5).
+// The leader's work for quotas before it proposes a client's command. The state machine refuses
+// what exceeds the totals. This class covers what the state machine cannot know, such as
+// reservations (Q4, Q5).
 //
 // Thread: the loop's. Owner: Sessions, for one term. Commands outlive the promises.
 
@@ -16,25 +17,33 @@ class QuotaAdmission {
   KJ_DISALLOW_COPY(QuotaAdmission);
 
   bool anyQuotas();
-  InodeId quotaOf(InodeId ino);  // the nearest; 0: none
+  InodeId quotaOf(InodeId ino);  // Returns the nearest quota over the inode, or 0 if there is none.
   bool forbidsFilling(InodeId file);
-  // It is sparse, and a quota over it is exceeded by more than a reservation could explain (Q9).
+  // Returns whether the file is sparse, and a quota over it is exceeded by more than a reservation
+  // could explain (Q9).
 
   std::vector<InodeId> crossing(schema::Command::Reader command);
-  // What it takes from under one nearest quota to another. Leases there name the old one.
-  InodeId linkedAcross(schema::Command::Reader command);  // the same for O_TMPFILE; 0: none
+  // Returns the inodes whose nearest quota a rename changes. Leases in their trees still name the
+  // old quota.
+  InodeId linkedAcross(schema::Command::Reader command);
+  // The same for the link of an O_TMPFILE file. Returns 0 if the file's quota does not change.
 
-  // Each waits two seconds at most.
-  Task<Errno> checkClone(schema::Command::Reader command);  // QUOTA: open files take its room (Q6)
-  Task<Errno> checkSetxattr(SessionId session, schema::Command::Reader command);  // likewise
+  // Each of these waits two seconds at most.
+  Task<Errno> checkClone(schema::Command::Reader command);
+  // Fails with QUOTA if deleted files that are still open take up the room that the clone needs
+  // (Q6).
+  Task<Errno> checkSetxattr(SessionId session, schema::Command::Reader command);
+  // Fails with QUOTA if the attribute exceeds a quota's metadata limit, counting such files too.
   Task<void> makeRoom(SessionId session, schema::Command::Reader command);
   kj::Promise<void> awaitRemovals(SessionId session, const QuotaLedger::Chain& quotas,
                                   Usage needed);
-  // If that does not fit: for what other clients have deleted there and not sent yet (D3).
+  // If `needed` does not fit, waits for the removals that other clients have made under the full
+  // quota and not sent yet (D3).
   Task<void> awaitReservations(InodeId from, InodeId to, Usage needed);
-  // Until none is in the way under meta::quotasEntered().
+  // Waits until no reservation is in the way under the quotas of meta::quotasEntered(from, to).
   Task<void> reopenAfterMove(InodeId moved, kj::Own<LeaseBarrier::Closure> closure);
-  // Keeps that tree closed until its clients have returned the credit that no longer fits.
+  // Keeps the moved tree closed to grants until its clients have returned the credit that does not
+  // fit under the new quotas.
 
   class InFlight {
     // Growth that was admitted and may not be in the totals yet.
@@ -47,18 +56,19 @@ class QuotaAdmission {
     Usage& sum_;
     const Usage amount_;
   };
-  static bool isExempt(schema::Command::Reader command);  // the state machine would not refuse it
+  static bool isExempt(schema::Command::Reader command);
+  // Returns whether the state machine would apply the command even if it exceeds a quota.
   Outcome<std::vector<kj::Own<InFlight>>> overdraw(const MachineId& machine, size_t sessions,
                                                    schema::Command::Reader command);
-  // Such a command of a restricted machine. QUOTA: it has gone further over a limit than all the
-  // reservations of its sessions could explain.
+  // Admits an exempt command of a restricted machine. Fails with QUOTA if the machine has gone
+  // further over a limit than all the reservations of its sessions could explain.
   Outcome<std::vector<kj::Own<InFlight>>> overdrawByCreate(const MachineId& machine,
                                                            size_t sessions, InodeId directory);
   // Likewise, for one new inode anywhere under that directory's quotas.
 
  private:
   struct Growth {
-    InodeId from, to;  // as of meta::quotasEntered()
+    InodeId from, to;  // The arguments for meta::quotasEntered().
     Usage amount;
   };
   struct Overdraft {
@@ -66,7 +76,7 @@ class QuotaAdmission {
   };
   Outcome<std::vector<kj::Own<InFlight>>> overdraw(const MachineId& machine, size_t sessions,
                                                    QuotaLedger::Chain quotas, Usage amount);
-  InodeId quotaExceededBy(schema::Setxattr::Reader set);  // 0: none
+  InodeId quotaExceededBy(schema::Setxattr::Reader set);  // Returns 0 if no quota is exceeded.
   bool exceedsMetadataLimit(schema::Command::Reader command);
   Growth growthOf(schema::Command::Reader command);
   QuotaLedger::Chain quotasOf(InodeId from, InodeId to);
@@ -75,7 +85,8 @@ class QuotaAdmission {
   Queries& queries_;
   LeaseBarrier& barrier_;
   QuotaLedger& ledger_;
-  std::map<InodeId, uint64_t> recalledMs_;  // by quota, during the last second
+  std::map<InodeId, uint64_t> recalledMs_;
+  // When directory leases were recalled under each quota, if that was during the last second.
   std::map<std::pair<MachineId, InodeId>, Overdraft> overdrafts_;
 };
 

@@ -1,6 +1,6 @@
 #pragma once
-// What is promised under each quota and not in its totals: clients' reservations (Q4), and deleted
-// files that are still open (Q6).
+// Tracks what is promised under each quota but is not in its totals: clients' reservations (Q4),
+// and deleted files that are still open (Q6).
 //
 // Thread: the loop's. Owner: Sessions, for one term. It begins empty; clients report what they
 // hold several times a second.
@@ -32,14 +32,17 @@ class QuotaLedger final : private SessionObserver {
     bool tight = false;
     uint32_t patienceMs = 0;
   };
-  Reply reserve(SessionId session, const Request& request);  // as Session.reserve
+  Reply reserve(SessionId session, const Request& request);  // Implements Session.reserve.
 
   bool reclaim(const Chain& quotas, Usage needed);
-  // True if reservations are in the way; their holders are then asked to return them.
-  Chain withOpenFiles(Chain quotas);  // added to what they use
+  // Returns true if reservations are in the way of `needed`. Their holders are then asked to return
+  // them.
+  Chain withOpenFiles(Chain quotas);
+  // Returns the quotas with deleted but open files added to their usage.
   std::vector<InodeId> quotasWithReservations() const;
   bool noteMoved(InodeId directory);
-  // The reservations under its quota now count against the quotas over it. False: there are none.
+  // Makes the reservations under the moved directory's quota count against the quotas that are over
+  // it now. Returns false if there are no such reservations.
 
   void tick();  // forgets the reservations of silent clients
 
@@ -60,10 +63,11 @@ class QuotaLedger final : private SessionObserver {
   Queries& queries_;
   OrphanPins& pins_;
   std::map<Key, Reservation> reservations_;
-  std::map<InodeId, Usage> reserved_;  // their sums, by each quota that applies
+  std::map<InodeId, Usage> reserved_;  // The sums of the reservations, by each quota that applies.
   std::map<InodeId, uint64_t> tightUntilMs_;
 };
 
-Usage roomIn(const QuotaLedger::Chain& quotas);  // in all of them
+Usage roomIn(const QuotaLedger::Chain& quotas);
+// Returns the room that is left in all of the quotas.
 
 }  // namespace dfs

@@ -1,6 +1,6 @@
 #pragma once
-// The calls of a session about usage and quotas, as in namespace.capnp, and the counting of an
-// upgraded cluster (Q2).
+// Serves a session's RPCs about usage and quotas (see namespace.capnp), and counts the directory
+// totals of an upgraded cluster (Q2).
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 // REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
@@ -40,9 +40,12 @@ class QuotaService {
                     Rpc::ReserveResults::Builder results);
   Task<Errno> serve(TreeClient client, Rpc::HistoryUsageParams::Reader params,
                     Rpc::HistoryUsageResults::Builder results);
-  void narrow(InodeId ino, schema::Statfs::Builder stat);  // to the quotas over it
+  void narrow(InodeId ino, schema::Statfs::Builder stat);
+  // Limits a statfs result to the quotas over the inode.
 
-  Task<bool> countSome();  // for Q2, then for the survey; true: there is more to do
+  Task<bool> countSome();
+  // Does one step of counting totals (Q2) or, once that is done, of the survey. Returns true if
+  // there is more to do.
   QuotaSurvey& survey() { return survey_; }
 
  private:

@@ -3,7 +3,7 @@
 //
 // Thread: the loop's. Owner: QuotaService, for one term.
 // The figures are current if one step can read all quotas. Otherwise they are those of the last
-// complete scan, and before the first, of the part that has been read.
+// complete scan or, until the first scan is complete, of the part that has been read.
 
 #include "common/base/env.h"
 #include "nameserver/meta/queries.h"
@@ -13,14 +13,14 @@ namespace dfs {
 
 struct QuotaSummary {
   uint64_t count = 0;
-  uint64_t full = 0;  // 95 % or more of a limit is used
+  uint64_t full = 0;  // The number of quotas that have used 95 % or more of a limit.
   meta::UsageState usage = meta::UsageState::OFF;
 };
 
 struct QuotaReport {
   std::string path;
   Usage used, limit;
-  bool full = false;  // as in QuotaSummary
+  bool full = false;  // 95 % or more of a limit is used.
 };
 
 class QuotaSurvey {
@@ -32,8 +32,9 @@ class QuotaSurvey {
 
   QuotaSummary summary();
   std::vector<QuotaReport> fullest();
-  // By the share of a limit that is used. Very deep ones are left out beyond a WalkBudget (L8).
-  bool scanSome();  // in the background; true: there is more to do
+  // Ordered by the share of a limit that is used. Once a WalkBudget is spent, quotas on very deep
+  // directories are left out (L8).
+  bool scanSome();  // Does one step of the background scan. Returns true if there is more to do.
 
  private:
   struct Scan {

@@ -1,10 +1,11 @@
 #pragma once
-// The data that only snapshots use (F11). Each block counts once, for the newest snapshot that has it.
-// It reads only the metadata; OldDataMeter subtracts the units that different blocks share.
+// Measures the data that only snapshots use (F11). Each block counts once, for the newest snapshot
+// that has it. This class reads only the metadata. OldDataMeter subtracts the units that different
+// blocks share.
 //
 // Thread: the loop's. Owner: SnapshotService, for one term.
-// A scan of the pre-images computes it. If that takes several steps, the figures are those of the
-// last complete scan; before the first they are the stored upper bounds.
+// A scan of the pre-images computes the figures. If that takes several steps, the figures are those
+// of the last complete scan. Until the first scan is complete, they are the stored upper bounds.
 
 #include "common/base/env.h"
 #include "nameserver/meta/queries.h"
@@ -21,29 +22,30 @@ class HeldSpace {
   KJ_DISALLOW_COPY(HeldSpace);
 
   uint64_t bytesOf(const meta::SnapshotRecord& snapshot);
-  uint64_t totalBytes();  // also of removed snapshots that are not collected yet
-  bool scanSome();        // in the background; true: there is more to do
+  uint64_t totalBytes();  // Includes removed snapshots that are not collected yet.
+  bool scanSome();  // Does one step of the background scan. Returns true if there is more to do.
 
  private:
   struct BlockCount {
     BlockId id;
     HoleMap holes;
-    std::string next;  // key of a use
+    std::string next;  // The key of the block's next use to read.
     uint64_t endInFiles = 0, preimages = 0;
     std::map<uint64_t, uint64_t, std::greater<>> ends = {};  // by snapshot
   };
   struct Scan {
-    uint64_t appliedIndex = 0;  // at its start
+    uint64_t appliedIndex = 0;  // At the start of the scan.
     uint64_t steps = 0, totalBytes = 0;
-    std::string next;                    // key
+    std::string next;                    // The key of the next pre-image to read.
     std::map<uint64_t, uint64_t> bytes;  // by snapshot
-    std::set<BlockId> counted;           // only those with several pre-images
-    std::optional<BlockCount> block;     // whose uses are being read
+    std::set<BlockId> counted;           // Only the counted blocks that have several pre-images.
+    std::optional<BlockCount> block;     // The block whose uses are being read.
   };
   bool isOutdated();
   void refreshIfCheap();
   void step();
-  bool countBlock(meta::Store& store, uint32_t& usesLeft);  // false: it continues in the next step
+  bool countBlock(meta::Store& store, uint32_t& usesLeft);
+  // Returns false if the count of the current block has to continue in the next step.
 
   Clock& clock_;
   Queries& queries_;

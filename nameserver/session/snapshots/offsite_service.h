@@ -1,5 +1,6 @@
 #pragma once
-// The calls of a session about mirrors and backups, as in namespace.capnp, and their health.
+// Serves a session's RPCs about mirrors and backups (see namespace.capnp), and reports the health
+// of both.
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 // REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
@@ -21,7 +22,7 @@ struct OffsiteSummary {
 struct MirroredDirectory {
   std::string path;
   uint64_t mirror = 0;
-  Time since;  // of the oldest snapshot that is held for it
+  Time since;  // When the oldest snapshot that is held for this mirror was taken.
 };
 
 class OffsiteService {
@@ -44,7 +45,8 @@ class OffsiteService {
                     Rpc::SettingsResults::Builder results);
 
   OffsiteSummary summary();
-  std::vector<MirroredDirectory> mirrored();  // the sources of mirrors elsewhere, once for each
+  std::vector<MirroredDirectory> mirrored();
+  // Returns the directories that are sources of mirrors elsewhere, with one entry for each mirror.
   void addHealth(std::vector<HealthSentence>& sentences);
 
  private:

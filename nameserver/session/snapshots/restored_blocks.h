@@ -2,8 +2,9 @@
 // Restored metadata may have snapshots and history whose blocks were overwritten or deleted after
 // the copy was made. This keeps such blocks from being read or cloned as if they were intact (F13).
 //
-// Thread: the loop's. Owner: Sessions; what it is given outlives it, and arguments outlive a call.
-// Both calls throw OVERLOADED while the stores cannot tell, and the client repeats its request.
+// Thread: the loop's. Owner: Sessions. The constructor's arguments outlive this object, and a
+// call's arguments outlive the call.
+// Both calls throw OVERLOADED while the stores cannot answer. The client then repeats its request.
 
 #include "nameserver/cluster/store_blocks.h"
 #include "nameserver/meta/operations.h"
@@ -20,7 +21,8 @@ class RestoredBlocks {
 
   Task<void> maskLost(uint64_t snapshot, capnp::List<schema::Row>::Builder rows);
   // Replaces each lost block by sequence number 0 of its chain, which no store has.
-  Task<bool> hasLost(uint64_t snapshot, std::vector<meta::IndexedRow> rows);  // 0: of history
+  Task<bool> hasLost(uint64_t snapshot, std::vector<meta::IndexedRow> rows);
+  // `snapshot` is 0 if the block map entries belong to history.
 
  private:
   using Ends = std::map<BlockId, uint32_t>;

@@ -1,5 +1,5 @@
 #pragma once
-// Quotas and schedules of a directory, as the calls of a session answer them.
+// Writes a directory's quotas, snapshot schedules and other settings into the replies to a session.
 //
 // Thread: any.
 

@@ -3,7 +3,7 @@
 // blocks (F13). An older copy of the metadata, which still has the snapshot, can then tell by a
 // block's epoch that it was overwritten.
 //
-// Thread: the loop's. Owner: Sessions, for one term; what it is given outlives it.
+// Thread: the loop's. Owner: Sessions, for one term. The constructor's arguments outlive it.
 
 #include "common/async/task.h"
 #include "common/async/waiting.h"
@@ -20,12 +20,15 @@ class SnapshotFence {
   KJ_DISALLOW_COPY(SnapshotFence);
 
   void beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next);
-  Task<bool> advance();  // waits until there is a reason, then moves the chains once
+  Task<bool> advance();
+  // Waits until a snapshot's removal requires it, then moves the chains to new epochs once.
 
-  bool covers(InodeId file);      // it must not be written in place yet
-  Task<void> wait(InodeId file);  // until it may, or for a few seconds
+  bool covers(InodeId file);  // Returns whether the file must not be written in place yet.
+  Task<void> wait(InodeId file);
+  // Waits until the file may be written in place, but for a few seconds at most.
   void protect(InodeId file, std::vector<RowInfo>& rows);
-  // Marks them as shared while it is covered, so that writes go to new blocks.
+  // While the file is covered, marks its block map entries as shared, so that writes go to new
+  // blocks.
 
  private:
   struct Trees {
@@ -43,8 +46,9 @@ class SnapshotFence {
   Queries& queries_;
   StoreAccess& cluster_;
   Fences& fences_;
-  Trees advancing_, waiting_;  // for the move under way; for the next
-  bool resting_ = false;       // no move is to be expected soon
+  Trees advancing_, waiting_;
+  // The trees that the current epoch change covers, and those that wait for the next one.
+  bool resting_ = false;  // No epoch change is to be expected soon.
   Signal removed_, advanced_;
 };
 

@@ -24,10 +24,11 @@ class SnapshotPins {
 
   Task<Errno> pin(TreeClient client, schema::Session::ChangeSnapshotsParams::Reader params,
                   schema::Session::ChangeSnapshotsResults::Builder results);
-  // Also renews. NO_ENT, ACCESS: the machine cannot see the snapshot. OVERFLOW: too many pins.
+  // Also renews a pin. Fails with NO_ENT or ACCESS if the machine cannot see the snapshot, and with
+  // OVERFLOW if there are too many pins.
   Task<Errno> unpin(meta::PinId id);
-  Task<void> settle();  // until all unpins that are in the log have been applied
-  Task<bool> expire();  // call every few seconds; always false
+  Task<void> settle();  // Waits until all unpins that are in the log have been applied.
+  Task<bool> expire();  // Call this every few seconds. Always returns false.
 
   bool isInUse(uint64_t snapshot);
 
@@ -36,7 +37,8 @@ class SnapshotPins {
     meta::SnapshotOwner user;
     uint64_t renewedMs = 0;
     uint64_t expiresMs = 0;
-    kj::Own<kj::Refcounted> handles = kj::refcounted<kj::Refcounted>();  // shared with each one
+    kj::Own<kj::Refcounted> handles = kj::refcounted<kj::Refcounted>();
+    // Each PinHandle that was given to a client holds a reference to this.
   };
 
   Task<Errno> proposeUnpin(meta::PinId id);

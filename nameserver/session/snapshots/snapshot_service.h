@@ -1,6 +1,6 @@
 #pragma once
-// The calls of a session that list, compare and change snapshots, as in namespace.capnp; schedules; and
-// freeing what removed snapshots held (F5).
+// Serves a session's RPCs that list, compare and change snapshots (see namespace.capnp). Also runs
+// the schedules, and frees what removed snapshots held (F5).
 //
 // Thread: the loop's. Owner: Sessions, for one term.
 // REQUIRES for calls: the session is admitted, and leadership was confirmed (S4).
@@ -47,7 +47,7 @@ class SnapshotService {
   Task<Errno> serve(TreeClient client, Rpc::DiffParams::Reader params,
                     Rpc::DiffResults::Builder results);
 
-  // True: there is more to do.
+  // Background work. Each of these returns true if there is more to do.
   kj::Promise<bool> measureSome() { return held_.scanSome(); }
   Task<bool> takeScheduled();
   Task<bool> collectSome();
@@ -60,16 +60,18 @@ class SnapshotService {
   struct Failure {
     Errno err;
     uint64_t retryMs;
-    uint64_t agedInterval;  // the last in which ageOut() ran
+    uint64_t agedInterval;  // The last interval of the schedule in which ageOut() ran.
   };
 
   std::optional<std::string> pathOf(const meta::SnapshotRecord& snapshot, const TreeClient& client,
                                     Rpc::SnapshotsParams::Reader params);
-  MirrorInfo mirrorOn(InodeId directory);                    // empty if it is none
+  MirrorInfo mirrorOn(InodeId directory);
+  // Returns an empty MirrorInfo if the directory is not a mirror.
   bool replacesCostlyBase(schema::SnapshotChange::Reader change);
-  Outcome<uint64_t> check(schema::Command::Reader command);  // as meta::checkSnapshotChange()
+  Outcome<uint64_t> check(schema::Command::Reader command);  // Calls meta::checkSnapshotChange().
   Task<Outcome<uint64_t>> change(CommandMessage command, bool needsSpace = true);
-  // The id of what it creates. Must run to its end, or clients could cache what it is removing (F14).
+  // Returns the id of the snapshot that the command creates, if any. Must run to its end, or
+  // clients could cache a snapshot that it is removing (F14).
   bool isShortOfSpace(InodeId directory);
   std::vector<meta::SnapshotRecord> takenBy(const meta::ScheduleRecord& schedule);  // newest first
   bool trustsClock(const meta::ScheduleRecord& schedule);
@@ -89,7 +91,8 @@ class SnapshotService {
   kj::TaskSet& tasks_;
   SnapshotPins pins_;
   std::map<std::pair<InodeId, uint32_t>, Failure> failures_;  // by directory and interval
-  std::map<std::pair<InodeId, uint32_t>, uint64_t> pausedUntilMs_;  // then it is checked again
+  std::map<std::pair<InodeId, uint32_t>, uint64_t> pausedUntilMs_;
+  // When each paused schedule is checked again.
   ClockWatch clockWatch_{env_.clock};
   HeldSpace held_{env_.clock, queries_};
 };

@@ -1,6 +1,6 @@
 #pragma once
-// The leader's part of P8: measures how much of the cluster's time has really passed, and decides
-// when an `expire` command is due.
+// Measures on the leader how much of the cluster's time has really passed, so that a jump of the
+// clock expires no history (P8). Also decides when an `expire` command is due.
 //
 // Thread: the loop's. Owner: Expiry, for one term.
 
@@ -19,7 +19,8 @@ class ExpiryClock {
     uint64_t uncountedNs = 0;  // as in schema::Expire
   };
   Reading read();
-  bool isDue(const Reading& now);  // something has expired, or the reading must be recorded
+  bool isDue(const Reading& now);
+  // Returns whether something has expired, or the reading must be recorded.
   void recorded(const Reading& reading) { last_ = reading; }
 
  private:

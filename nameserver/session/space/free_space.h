@@ -1,6 +1,6 @@
 #pragma once
-// Accounts for the space that is free or about to be: for statfs, and for the expiry of history,
-// which need not make the room that deletions are making anyway (P4).
+// Accounts for the space that is free or about to be. This serves statfs, and the expiry of
+// history, which need not make the room that deletions are making anyway (P4).
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives its promises.
 
@@ -20,15 +20,16 @@ class FreeSpace {
             const OldDataMeter& meter);
   KJ_DISALLOW_COPY(FreeSpace);
 
-  Task<void> expireHistory();  // for ever, from the end of the grace period
+  Task<void> expireHistory();  // Starts at the end of the grace period, and never returns.
   std::vector<HealthSentence> health() { return expiry_.health(); }
-  uint64_t bytesReclaimable();  // of the used space, what history would give up
+  uint64_t bytesReclaimable();  // Returns the part of the used space that history would give up.
   Task<Errno> statfs(CallOrigin caller, Rpc::StatfsParams::Reader params,
                      Rpc::StatfsResults::Builder results);
 
  private:
   uint64_t bytesOfRemoved();
-  // An upper bound of what was removed or truncated, and is neither free nor trash yet.
+  // Returns an upper bound of the data that was removed or truncated, and is neither free nor in
+  // the trash yet.
 
   Queries& queries_;
   Replicator& replicator_;

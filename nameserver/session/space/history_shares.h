@@ -1,5 +1,6 @@
 #pragma once
-// How much history each consumer has, and how much of it each gives up when space is short (P4).
+// Computes how much history each consumer has, and how much of it each gives up when space is short
+// (P4).
 //
 // Thread: the loop's. Owner: a coroutine of Expiry. Memory grows with the number of consumers and
 // retention rules, not with that of entries.
@@ -13,8 +14,8 @@
 namespace dfs {
 
 struct HistoryConsumer {
-  InodeId quota;     // the nearest with a byte limit; 0: none
-  uint32_t uid = 0;  // of the file's owner
+  InodeId quota;     // The nearest quota over the entry, or 0 if there is none.
+  uint32_t uid = 0;  // The file's owner.
 
   bool operator<(const HistoryConsumer& other) const {
     return std::tie(quota, uid) < std::tie(other.quota, other.uid);
@@ -25,7 +26,8 @@ using HistoryShares = std::map<HistoryConsumer, uint64_t>;  // bytes
 enum class HistoryCost { DATA, METADATA };
 
 class HistoryScan {
-  // The entries in their grace period, or all others, oldest first. The store may change between calls.
+  // Iterates over the history entries that are in their grace period, or over all others, oldest
+  // first. The metadata store may change between calls.
  public:
   struct Entry {
     InodeId ino;
@@ -35,10 +37,11 @@ class HistoryScan {
   };
   HistoryScan(meta::Store store, HistoryCost cost, bool inGrace,
               StorageClass storageClass = StorageClass::ANY, uint64_t after = 0);
-  // With a class, only the entries whose removal helps it, each with its bytes there (J8).
-  // after: only those that have ended later.
+  // With a storage class, the scan yields only the entries whose removal helps that class, each
+  // with its bytes there (J8). With `after`, it yields only the entries that have ended later.
   bool done() const { return heads_.empty() && !unfinished_; }
-  std::vector<Entry> next(meta::Store store, const View& view);  // at most kPastPerCommandMax
+  std::vector<Entry> next(meta::Store store, const View& view);
+  // Returns at most kPastPerCommandMax entries.
 
  private:
   struct Unfinished {
@@ -50,15 +53,19 @@ class HistoryScan {
 
   const HistoryCost cost_;
   const StorageClass class_;
-  std::optional<Unfinished> unfinished_;  // a file whose rows are being read
-  uint64_t left_;  // so that new entries cannot prolong the scan for ever
-  std::set<std::tuple<uint64_t, uint64_t, uint64_t>> heads_;  // until, inode, queue
+  std::optional<Unfinished> unfinished_;  // A file whose block map is being read.
+  uint64_t left_;
+  // Limits the entries still to read, so that new entries cannot prolong the scan for ever.
+  std::set<std::tuple<uint64_t, uint64_t, uint64_t>> heads_;
+  // The next entry of each expiry queue, as (until, inode, queue).
 };
 
 uint64_t totalOf(const HistoryShares& shares);
 HistoryShares takeFromLargest(const HistoryShares& shares, uint64_t bytes, uint64_t sparedBytes);
-// What each gives up so that the largest become equal. A quota competes as a whole, then its users
-// among themselves. Those with at most sparedBytes give nothing, so the sum may fall short.
-HistoryShares excessOverQuotas(meta::Store store, const HistoryShares& metadata);  // Q7
+// Returns what each consumer gives up, such that the largest shares become equal. A quota competes
+// as a whole, then its users among themselves. Consumers with at most `sparedBytes` give up
+// nothing, so the sum may fall short of `bytes`.
+HistoryShares excessOverQuotas(meta::Store store, const HistoryShares& metadata);
+// Returns what each consumer gives up where a quota's history has more metadata than allowed (Q7).
 
 }  // namespace dfs

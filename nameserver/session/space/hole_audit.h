@@ -1,11 +1,11 @@
 #pragma once
-// Keeps the holes in rows true to the stores (Q9). They differ after the writes of a mount that died
-// before its commit or that lies, and in files from before format 9.
+// Keeps the holes in block map entries consistent with the stores (Q9). The two differ after the
+// writes of a mount that died before its commit or that lies, and in files from before format 9.
 //
-// Thread: the loop's. Owner: Sessions, for one term; what it is given outlives it.
-// Invariant: a unit is corrected only if two answers of the stores contradict the row. Unless the
-// block is shared, they lie further apart than a writer takes to commit (Y4). A corrected row is
-// compared again, so a correction that has raced with a commit does not last.
+// Thread: the loop's. Owner: Sessions, for one term. The constructor's arguments outlive it.
+// Invariant: a unit is corrected only if two answers of the stores contradict the block map entry.
+// Unless the block is shared, these answers lie further apart than a writer takes to commit (Y4). A
+// corrected entry is compared again, so a correction that has raced with a commit does not last.
 
 #include "nameserver/blocks/block_visitor.h"
 #include "nameserver/session/base/stamper.h"
@@ -31,27 +31,30 @@ class HoleAudit final : public BlockVisitor {
         quotas_(quotas) {}
   KJ_DISALLOW_COPY(HoleAudit);
 
-  bool distrusts(SessionId id, schema::Command::Reader command);  // only ever a commit
+  bool distrusts(SessionId id, schema::Command::Reader command);
+  // Returns whether the command is a file's commit that needs review(): one by a restricted session
+  // under a quota.
   Task<void> review(schema::Publish::Builder publish);
-  // Of such a commit, which outlives the call: drops the new holes that the stores do not have, and
-  // has the file's other holes compared soon.
+  // Drops from a distrusted commit the new holes that the stores do not have, and has the file's
+  // other holes compared soon. The commit outlives the call.
   kj::Promise<void> visit(const ScanPage& page) override;
-  Task<bool> checkSome();  // one bounded step; false: rest before the next
+  Task<bool> checkSome();
+  // Does one bounded step. Returns false if the caller should pause before the next.
 
  private:
   using RowId = std::pair<InodeId, uint64_t>;
   struct StoredHoles {
     std::map<BlockId, HoleMap> told;
-    std::set<ChainId> silent;  // worth asking again
+    std::set<ChainId> silent;  // The chains that did not answer, and are worth asking again.
   };
   struct Suspect {
-    std::optional<HoleMap> seen;  // at the stores
+    std::optional<HoleMap> seen;  // The holes that the stores reported earlier.
     uint64_t dueMs = 0;
   };
   struct Sweep {
     uint64_t dueMs = 0;
-    uint64_t next = 0;   // row
-    bool again = false;  // there was a commit since it began
+    uint64_t next = 0;   // The index of the next block map entry.
+    bool again = false;  // The file was committed since the sweep began.
   };
   struct Correction {
     InodeId ino;
@@ -76,7 +79,7 @@ class HoleAudit final : public BlockVisitor {
   Watches& watches_;
   QuotaAdmission& quotas_;
 
-  // Both are bounded; the next scan finds what does not fit.
+  // Both maps are bounded. The next block scan finds what does not fit.
   std::map<RowId, Suspect> suspects_;
   std::map<InodeId, Sweep> sweeps_;
   RowId suspectCursor_;

@@ -4,8 +4,10 @@
 //
 // Thread: the loop's. Owner: Sessions, for one term; it outlives run().
 // Invariants:
-//   1. Every live session that can see an inode is asked first. No answer keeps the inode.
-//   2. A marked keeper (J7) stays until a backup has begun after its last use, and is stored.
+//   1. Every live session that can see an inode is asked first. If one does not answer, the inode
+//      stays.
+//   2. A marked keeper, the unnamed file that holds a relocated file's old blocks (J7), stays until
+//      a metadata backup that began after its last use is stored.
 
 #include "nameserver/session/base/orphan_pins.h"
 #include "nameserver/session/leases/lease_service.h"
@@ -19,12 +21,13 @@ class OrphanReaper final : private SessionObserver {
                LeaseService& leases);
   KJ_DISALLOW_COPY(OrphanReaper);
 
-  Task<void> run();          // for ever, from the end of the grace period
-  uint64_t bytesExpected();  // an upper bound of what the next round reaps
+  Task<void> run();          // Starts at the end of the grace period, and never returns.
+  uint64_t bytesExpected();  // Returns an upper bound of what the next round reaps.
   uint64_t reapedCount() const { return reapedCount_; }
 
   bool awaitsBackup() const;
-  void backedUp(uint64_t index) { backedUpIndex_ = index; }  // of the log, when that backup began
+  void backedUp(uint64_t index) { backedUpIndex_ = index; }
+  // `index` is the log index at which that backup began.
 
  private:
   using Inodes = std::vector<InodeId>;
@@ -34,17 +37,17 @@ class OrphanReaper final : private SessionObserver {
   };
 
   void sessionFenced(SessionId id, bool) override { retryAtMs_.erase(id); }
-  Task<bool> reapSome();  // true: there may be more at once
+  Task<bool> reapSome();  // Returns true if there may be more to reap at once.
   Inodes candidatesAmong(Inodes orphans);
   bool isWrittenBack(InodeId ino, uint64_t bytesFree);
   bool isMarkedKeeper(InodeId ino);
   bool isHeldForBackup(InodeId ino) const;
-  // Arguments outlive these tasks. They add to `used`.
-  // False: a session did not answer, or reattached meanwhile.
+  // These tasks add the inodes that sessions still use to `used`. They return false if a session
+  // did not answer, or reattached meanwhile. The arguments outlive them.
   Task<bool> askAll(const Inodes& inos, std::set<InodeId>& used);
   Task<bool> askEach(const std::map<SessionId, Inodes>& questions, std::set<InodeId>& used);
   Task<bool> ask(SessionId id, const Inodes& inos, std::set<InodeId>& used);
-  Task<bool> commit(const Inodes& inos);  // false: try again later
+  Task<bool> commit(const Inodes& inos);  // Returns false if it should be tried again later.
 
   Env& env_;
   Queries& queries_;
@@ -56,11 +59,12 @@ class OrphanReaper final : private SessionObserver {
   OrphanPins& pins_;
   LeaseService& leases_;
   InodeId cursor_;
-  bool stalled_ = false;  // a session did not answer in the last round
+  bool stalled_ = false;  // A session did not answer in the last round.
   uint64_t reapedCount_ = 0;
-  std::map<SessionId, uint64_t> retryAtMs_;  // of sessions that did not answer
+  std::map<SessionId, uint64_t> retryAtMs_;  // For the sessions that did not answer.
   std::map<InodeId, WriteBack> writeBacks_;
-  std::map<InodeId, uint64_t> abandonedKeepers_;  // the log index at which each was found unused
+  std::map<InodeId, uint64_t> abandonedKeepers_;
+  // The log index at which each keeper was found unused.
   uint64_t backedUpIndex_ = 0;
 };
 

@@ -3,7 +3,7 @@
 //
 // It learns of them from the writes to the metadata, and from the block scan. Nothing is persisted.
 //
-// Thread: the loop's. Owner: Sessions, for one term; what it is given outlives it.
+// Thread: the loop's. Owner: Sessions, for one term. The constructor's arguments outlive it.
 // Invariant: only a version of a block that BlockGuard has returned is trimmed.
 
 #include "nameserver/blocks/block_guard.h"
@@ -32,28 +32,30 @@ class TailTrimmer final : public BlockVisitor, private SessionObserver {
 
   void beforeWrite(meta::Table table, Bytes key, const kj::Maybe<Bytes>& next);
   void discard(BlockId block) { add(block, kBlockBytes, true); }
-  // Its tail goes even if it dates from before a restore of the metadata (N6).
-  uint64_t bytesExpected();      // an upper bound of what truncations are about to free
+  // Has the block's tail trimmed even if it dates from before a restore of the metadata (N6).
+  uint64_t bytesExpected();  // Returns an upper bound of what truncations are about to free.
 
   void request(ScanRequests& requests) override;
   kj::Promise<void> visit(const ScanPage& page) override;
   Task<bool> trimSome();
-  // One bounded step; true: there is more. REQUIRES: the holders of leases are known (S5).
+  // Does one bounded step, and returns true if there is more to do.
+  // REQUIRES: the holders of leases are known (S5).
 
  private:
   using Classes = std::vector<StorageClass>;
   struct Tail {
     uint32_t formerLength = 0;
-    bool truncated = false;  // otherwise a holder may be about to commit it
+    bool truncated = false;  // If false, a lease holder may be about to commit the tail.
     uint64_t sinceMs = 0;
     uint64_t retryMs = 0;
     uint32_t bytes = 0;  // as last computed
   };
 
   void sessionFenced(SessionId id, bool clean) override;
-  void rescan() { wantsScan_ = true; }  // tails may exist that no write to the metadata has shown
+  void rescan() { wantsScan_ = true; }
+  // Call this when tails may exist that no write to the metadata has shown.
   void add(BlockId block, uint32_t formerLength, bool truncated);
-  Classes shortClasses();  // of space (J8)
+  Classes shortClasses();  // Returns the storage classes that are short of space (J8).
   bool liesOn(BlockId block, const Classes& classes);
   bool mayRecall(BlockId block, InodeId ino);
   Task<void> untilSilent(BlockId block, InodeId ino);
@@ -71,12 +73,14 @@ class TailTrimmer final : public BlockVisitor, private SessionObserver {
   LeaseTable& leases_;
   BlockGuard guard_;
 
-  std::map<BlockId, Tail> tails_;  // bounded; the scan finds what does not fit
+  std::map<BlockId, Tail> tails_;  // Bounded. The block scan finds what does not fit.
   BlockId trimCursor_;
-  uint64_t trimmedBytes_ = 0, reportedMs_ = 0;  // heartbeats have shown them by then
+  uint64_t trimmedBytes_ = 0, reportedMs_ = 0;
+  // The bytes that were trimmed lately, and the time by which the stores' heartbeats will have
+  // shown them as free.
   bool wantsScan_ = false;
   std::set<BlockId> recalling_;
-  std::map<BlockId, kj::Promise<void>> recalls_;  // also finished ones, until the next step
+  std::map<BlockId, kj::Promise<void>> recalls_;  // Finished recalls stay here until the next step.
 };
 
 }  // namespace dfs
