@@ -1,5 +1,6 @@
 #pragma once
-// What a BlockWrite does to the contents of a block, in whole units. It knows nothing of where they go.
+// Computes what a BlockWrite does to the contents of a block, in whole units. It knows nothing of
+// where the units are stored.
 //
 // Thread: the loop's. Owner: the update, which keeps the write and its bytes alive.
 
@@ -9,19 +10,22 @@ namespace dfs::block {
 
 class BlockEdit {
  public:
-  BlockEdit(const BlockWrite& write, uint32_t oldLength);  // throws if the write is out of bounds
+  BlockEdit(const BlockWrite& write, uint32_t oldLength);  // Throws if the write is out of bounds.
 
   uint32_t length() const { return length_; }
-  const UnitSet& touched() const { return touched_; }  // by its data
+  const UnitSet& touched() const { return touched_; }  // The units that the write's data touches.
   const UnitSet& lost() const { return lost_; }
-  const UnitSet& cleared() const {
-    return cleared_;
-  }                          // they lose their contents, and their space unless they are written
-  bool onlyShrinks() const;  // it must get through on a full disk (R5)
+  const UnitSet& cleared() const { return cleared_; }
+  // These units lose their contents, and also their space unless they are written.
 
-  // Building the units: merge() each partial one that is touched or has a sum, then finish().
+  bool onlyShrinks() const;  // Such a write must succeed even on a full disk (R5).
+
+  // To build the units, call merge() for each partial unit that is touched or has a checksum, and
+  // then finish().
   const UnitSet& partial() const { return partial_; }
-  bool keepsBytesOf(uint32_t unit) const;  // if not, it is not read: it may be lost
+  bool keepsBytesOf(uint32_t unit) const;
+  // Returns whether any old bytes of the unit remain. If not, the unit is not read, because it may
+  // be lost.
   void merge(uint32_t unit, kj::Array<kj::byte> old);
   NewUnits finish();
 

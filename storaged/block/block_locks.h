@@ -1,5 +1,6 @@
 #pragma once
-// The blocks that are being changed. No other block may begin to share their units meanwhile, since these may be overwritten.
+// Locks the blocks that are being changed. No other block may begin to share their units meanwhile,
+// since these may be overwritten.
 //
 // Thread: the loop's. Owner: DiskBlockStore; outlives its locks.
 
@@ -14,7 +15,8 @@ class BlockLocks {
  public:
   bool isLocked(BlockId block) const { return locked_.contains(block); }
   kj::Promise<void> nextUnlock() { return unlocked_.next(); }
-  auto lock(BlockId block) {  // until the result is destroyed. REQUIRES: it is not locked
+  auto lock(BlockId block) {
+    // The lock is held until the result is destroyed. REQUIRES: the block is not locked.
     locked_.insert(block);
     return kj::defer([this, block]() {
       locked_.erase(block);

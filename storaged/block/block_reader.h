@@ -8,9 +8,10 @@
 namespace dfs::block {
 
 struct UnitBuffer {
-  // Room for a run of units.
+  // Memory for a run of units.
   explicit UnitBuffer(UnitRun units);
-  explicit UnitBuffer(const UnitSet& units);  // from the first to the last. REQUIRES: there is one
+  explicit UnitBuffer(const UnitSet& units);
+  // Covers the units from the first to the last. REQUIRES: `units` is not empty.
   kj::ArrayPtr<kj::byte> at(UnitRun units);
   kj::ArrayPtr<kj::byte> at(uint32_t unit) { return at({unit, unit + 1}); }
 
@@ -25,11 +26,13 @@ class BlockReader {
   KJ_DISALLOW_COPY(BlockReader);
 
   Task<Outcome<BlockContents>> read(BlockId block, uint32_t offset, uint32_t bytes);
-  Task<Errno> verify(BlockId block, UnitSet skipped);  // both as in BlockStore
+  Task<Errno> verify(BlockId block, UnitSet skipped);  // See BlockStore for both of these.
 
   Task<Outcome<UnitSet>> readUnits(Layout layout, UnitSet units, std::vector<uint64_t> sums,
                                    UnitBuffer& into, From source = From::ANYWHERE);
-  // Returns those that are lost or unreadable, or fail their sums. The rest of the buffer, which outlives the call, is undefined. IO.
+  // Returns the units that are lost or unreadable, or fail their checksums. Only the requested
+  // units of the buffer are defined afterwards. The buffer outlives the call.
+  // Errors: IO.
 
  private:
   Task<Outcome<BlockContents>> readStable(BlockId block, BlockSpan span, UnitSet skipped,

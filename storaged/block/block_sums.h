@@ -1,5 +1,6 @@
 #pragma once
-// The checksums of one block's units, in memory (B1). 0: the unit reads as zeros.
+// The checksums of one block's units, in memory (B1). A checksum of 0 means that the unit reads as
+// zeros.
 //
 // Thread: any; a value.
 
@@ -19,22 +20,22 @@ class BlockSums {
   BlockSums() = default;
   BlockSums(const SumsEntry& entry, const std::vector<uint64_t>& ofData);
   BlockSums(const SumsEntry& entry, const std::vector<uint64_t>& ofData, const UnitSet& only);
-  // The other units get 0.
+  // The units outside `only` get 0.
 
-  std::vector<uint64_t> get(const UnitSet& units) const;  // ascending
-  UnitSet where(bool (*matches)(uint64_t sum)) const;     // which must not match 0
+  std::vector<uint64_t> get(const UnitSet& units) const;  // In ascending order of units.
+  UnitSet where(bool (*matches)(uint64_t sum)) const;     // REQUIRES: `matches(0)` is false.
   uint64_t digest(const UnitSet& units, uint64_t seed = 0) const;
-  // Equal for equal bytes, also across releases.
+  // The digest is equal for equal bytes, also across releases.
   uint64_t digestOfBlock(uint32_t length) const {
     return digest(unitsTouchedBy({0, length}), length);
   }
-  SumsEntry entry(uint32_t length) const;  // without a slot
+  SumsEntry entry(uint32_t length) const;  // The returned entry names no slot.
 
   void set(const UnitSet& units, const std::vector<uint64_t>& sums);
   void fill(const UnitSet& units, uint64_t sum);
 
  private:
-  std::vector<uint64_t> byUnit_;  // the rest is 0
+  std::vector<uint64_t> byUnit_;  // The units past its end have 0.
 };
 
 }  // namespace dfs::block

@@ -1,9 +1,10 @@
 #pragma once
-// Writes, erases and accepts blocks. A write never touches a place that a crash could bring back (B2):
+// Writes and erases blocks. A write never touches a place that a crash could bring back (B2):
 //
-//   a hole, a shared unit, a long run of overwritten units   goes to a free place, before its intent
-//   a preallocated unit                                      goes to its place, before its intent
-//   any other overwritten unit                               goes into its intent, and to its place at the next checkpoint
+//   - Data for a hole, a shared unit or a long run of overwritten units goes to a free place,
+//     before its intent is logged.
+//   - Data for a preallocated unit goes to that unit's place, before its intent is logged.
+//   - Any other overwritten unit goes into its intent, and to its place at the next checkpoint.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -26,12 +27,13 @@ class BlockUpdater {
   Task<Errno> erase(BlockId block);
 
  private:
-  struct Update;  // lives in the frame of apply()
+  struct Update;  // Lives in the coroutine frame of apply().
   uint64_t bytesWanted(const Update& update);
   Task<Errno> buildUnits(Update& update);
   Task<Errno> carryOver(Update& update);
   Task<Errno> store(Update& update, bool mayRelocate);
-  Task<Errno> placeAndWrite(Update& update, bool mayRelocate);  // CORRUPT: a file is unusable
+  Task<Errno> placeAndWrite(Update& update, bool mayRelocate);
+  // Fails with CORRUPT if a segment file is unusable.
   UnitSet worthRelocating(const UnitSet& overwritten);
   Intent intentOf(Update& update);
 

@@ -1,5 +1,5 @@
 #pragma once
-// Requests for a checkpoint ahead of its time.
+// Collects requests to take a checkpoint earlier than its regular time.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 

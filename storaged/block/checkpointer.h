@@ -1,11 +1,15 @@
 #pragma once
-// Checkpoints: the index becomes durable, overwritten units reach their places, and dropped space returns.
+// Takes checkpoints. In each, the index becomes durable, overwritten units reach their places, and
+// dropped space is freed.
 //
 // The steps, and what recovery does after a crash in each:
-//   1. the next log is made; intents pause; all is synced   replays the old log
-//   2. the index is committed; intents go to the next log   replays both logs, or as in 3
-//   3. units are written back                               takes only the units from the old log, and replays the next one
-//   4. the old log is retired; dropped places are freed     replays the next log; the next checkpoint frees the rest
+//   1. The next log is made, intents pause, and everything is synced. Recovery replays the old log.
+//   2. The index is committed, and intents go to the next log. Recovery replays both logs or, if
+//      the commit was durable, acts as in step 3.
+//   3. Units are written back. Recovery takes only the units from the old log, and replays the next
+//      log.
+//   4. The old log is retired, and dropped places are freed. Recovery replays the next log, and the
+//      next checkpoint frees the rest.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -19,10 +23,12 @@ class Checkpointer {
   KJ_DISALLOW_COPY(Checkpointer);
 
   Task<void> run();
-  Task<void> awaitNeededSpace();  // as in BlockStore
-  Task<void> awaitNext();         // causes one. It also resolves when the store ends
-  Task<void>
-  beginConversion();  // the same; that one is the last of format 4. REQUIRES: as for IndexKv::lmdb()
+  Task<void> awaitNeededSpace();  // See BlockStore.
+  Task<void> awaitNext();
+  // Causes a checkpoint and waits for it. Also resolves when the store closes or fails.
+  Task<void> beginConversion();
+  // Like awaitNext(), and that checkpoint is the last of format 4.
+  // REQUIRES: as for IndexKv::lmdb().
   bool isClosing() const { return closing_; }
   Task<Errno> close();
   // This takes the last checkpoint. After NO_SPACE, the next start completes it.
@@ -38,11 +44,13 @@ class Checkpointer {
   StoreParts& parts_;
   Journal& journal_;
   FifoLock turn_;
-  uint64_t begun_ = 0, completed_ = 0;  // checkpoints past step 1; past step 4
+  uint64_t begun_ = 0, completed_ = 0;
+  // The number of checkpoints that are past step 1, and past step 4.
   Signal progressed_;
   bool closing_ = false;
   bool beginsConversion_ = false;
-  Errno unfinished_ = Errno::OK;  // why one has stopped after step 1: there can be no other
+  Errno unfinished_ = Errno::OK;
+  // Why a checkpoint has stopped after step 1. No further checkpoint is possible then.
 };
 
 }  // namespace dfs::block

@@ -1,6 +1,7 @@
 #pragma once
-// The digest of each range of ids that has blocks: the XOR of their fingerprints, for every size in kRangeBits (C15). Changes are collected
-// in memory, so that a write reads no page for them, and reach the table at a checkpoint.
+// Keeps a digest of each range of block ids that has blocks: the XOR of the blocks' fingerprints,
+// for every range size in kRangeBits (C15). Changes are collected in memory, so that a write reads
+// no page for them, and reach the table at a checkpoint.
 //
 // Thread: the loop's. Owner: BlockIndex.
 
@@ -13,22 +14,22 @@ class DigestTable {
   explicit DigestTable(IndexKv& kv) : kv_(kv) {}
   KJ_DISALLOW_COPY(DigestTable);
 
-  void toggle(
-      BlockId block,
-      const BlockRecord& record);  // adds it, or takes it out again; only one of format 5 counts
-  Task<RangeDigests> partsOf(BlockId first, size_t level);  // of a range of kRangeBits[level]
+  void toggle(BlockId block, const BlockRecord& record);
+  // Adds the block's fingerprint, or removes it again. Only a record of format 5 counts.
+  Task<RangeDigests> partsOf(BlockId first, size_t level);
+  // Returns the digests of the subranges of a range of size kRangeBits[level].
   Task<void> store();
-  void storeNow();  // may wait for the disk
+  void storeNow();  // May block on the disk.
 
  private:
   void storeRange(BlockId first);
 
   IndexKv& kv_;
-  RangeDigests pending_;  // by the smallest ranges
+  RangeDigests pending_;  // Keyed by the ranges of the smallest size.
 };
 
-uint64_t unsureDigestOf(BlockId range,
-                        uint64_t since);  // in place of its own, while it has an uncertain block
+uint64_t unsureDigestOf(BlockId range, uint64_t since);
+// Returns the digest that replaces a range's own while the range has an uncertain block.
 
 inline BlockId rangeOf(BlockId block, uint8_t bits) {
   return BlockId(block.value >> bits << bits);

@@ -1,5 +1,6 @@
 #pragma once
-// The set of free slots, as a table of the index: a bitmap for each kUnitsPerBlock of them that has any.
+// The set of free slots, as a table of the index. There is one bitmap for each group of
+// kUnitsPerBlock slots that has a free one.
 //
 // Thread: the loop's. Owner: SlotPool.
 
@@ -14,14 +15,15 @@ class FreeSlots {
 
   kj::Promise<void> prefetch(uint64_t slot);
   void add(uint64_t first, uint64_t end);
-  bool remove(uint64_t slot);                     // false: it was not free
-  std::optional<uint64_t> lowest(uint64_t from);  // of the same kind
-  uint64_t runEnd(uint64_t first,
-                  uint64_t limit);  // the first slot from there that is not free, or the limit
+  bool remove(uint64_t slot);  // Returns false if the slot was not free.
+  std::optional<uint64_t> lowest(uint64_t from);
+  // Returns the lowest free slot of the same kind, at or after `from`.
+  uint64_t runEnd(uint64_t first, uint64_t limit);
+  // Returns the first slot at or after `first` that is not free, or else `limit`.
   uint64_t count(uint64_t first, uint64_t end);
 
  private:
-  UnitSet bitmap(uint64_t slot);  // the one that has it
+  UnitSet bitmap(uint64_t slot);  // Returns the bitmap that contains the slot.
   void store(uint64_t slot, const UnitSet& bits);
 
   IndexKv& kv_;

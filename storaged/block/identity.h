@@ -1,7 +1,7 @@
 #pragma once
 // The block store records in the file `identity` whether its index is the tree.
 //
-// Thread: the loop's. One of these at a time.
+// Thread: the loop's. Only one of these calls may be in progress at a time.
 
 #include "common/async/task.h"
 #include "storaged/block/block_store.h"
@@ -9,7 +9,8 @@
 namespace dfs::block {
 
 Task<bool> identityNamesTree(Env& env);
-Task<Errno> nameTreeInIdentity(Env& env);  // It is durable. It can fail with NO_SPACE or IO.
-Task<bool> repairIdentity(Env& env);  // makes the file and its copy equal. True: one was damaged
+Task<Errno> nameTreeInIdentity(Env& env);  // The change is durable. Errors: NO_SPACE, IO.
+Task<bool> repairIdentity(Env& env);
+// Makes the file and its copy equal. Returns true if one of them was damaged.
 
 }  // namespace dfs::block

@@ -1,5 +1,6 @@
 #pragma once
-// Where the tables of the index are: in LMDB up to format 4, in the tree from format 5 on, and in both during the conversion (B11).
+// Stores the tables of the index: in LMDB up to format 4, in the tree from format 5 on, and in both
+// during the conversion (B11).
 //
 // The file `identity` of a new store names the tree from the beginning. A start that finds no
 // commit in that tree, and no segment files, creates the tree again.
@@ -20,7 +21,7 @@ class IndexKv final : public Kv {
   IndexKv(Env& env, DamageListener& listener, kj::Function<kj::Promise<Errno>()> beforeTreeCommit);
   KJ_DISALLOW_COPY(IndexKv);
 
-  Task<void> open(bool mayBeNew);  // throws with a sentence
+  Task<void> open(bool mayBeNew);  // Throws with a message for the administrator.
   IndexStage stage() const { return hasLmdb() ? lmdb_->stage() : IndexStage::TREE; }
 
   kj::Maybe<Bytes> get(KvTable table, Bytes key) override;
@@ -41,14 +42,16 @@ class IndexKv final : public Kv {
   }
   kj::Promise<void> prefetch(KvTable table, const std::string& first, const std::string& last,
                              size_t entriesMax);
-  // As BTree::prefetch(). First it lets the loop poll, if its turn has been long: that is all that can be done for LMDB.
+  // Like BTree::prefetch(), but first lets the event loop poll if its turn has been long. That is
+  // all that can be done for LMDB.
   Task<bool> verifyMore(bool fromStart) { return tree_->verifyMore(fromStart); }
 
-  Task<void> verifyIdentity();  // and repairs it
+  Task<void> verifyIdentity();  // Also repairs the file `identity`.
 
   Task<Errno> createTree() { return tree_->create(); }
   LmdbIndex& lmdb() { return *lmdb_; }
-  // REQUIRES: the stage is not TREE. For its beginConversion(): createTree() was OK, and nothing was written since commit().
+  // REQUIRES: the stage is not TREE. Before beginConversion() is called on the result, createTree()
+  // must have succeeded, and nothing must have been written since commit().
 
  private:
   class Backing;
@@ -70,8 +73,8 @@ class IndexKv final : public Kv {
   FifoLock identity_;
   bool identityNamesTree_ = false;
   bool commitEndsLmdb_ = false;
-  kj::TimePoint turn_ =
-      kj::origin<kj::TimePoint>();  // the timer's time moves only when the loop has polled
+  kj::TimePoint turn_ = kj::origin<kj::TimePoint>();
+  // The timer's time, which advances only when the loop has polled.
   uint64_t turnSeenMs_ = 0;
 };
 

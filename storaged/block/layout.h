@@ -1,5 +1,6 @@
 #pragma once
-// Where the units of a block lie. Unit N is always at position N of a slot, but not all need be in the same slot.
+// Describes where the units of a block lie. Unit N is always at position N of a slot, but not all
+// units need be in the same slot.
 //
 // Thread: any; values.
 
@@ -14,16 +15,16 @@ namespace dfs::block {
 using Place = std::pair<uint64_t, uint32_t>;  // slot, unit
 
 struct Layout {
-  std::map<uint64_t, UnitSet> slots;  // in a block's layout, these sets are disjoint
+  std::map<uint64_t, UnitSet> slots;  // In a block's layout, these sets are disjoint.
   bool operator==(const Layout&) const = default;
 
   UnitSet units() const;
   UnitSet unitsOf(uint64_t slot) const;
   std::vector<uint64_t> fullestFirst() const;
-  Layout only(const UnitSet& units) const;  // without the slots that this leaves empty
-  void keepOnly(const UnitSet& units);      // the same in place
+  Layout only(const UnitSet& units) const;  // Omits the slots that this leaves empty.
+  void keepOnly(const UnitSet& units);      // Like only(), but in place.
   Layout without(const Layout& other) const;
-  // Keeps a slot that the other does not name, even an empty one.
+  // The result keeps each slot that `other` does not name, even an empty one.
   void add(const Layout& other);
 };
 

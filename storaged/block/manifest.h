@@ -1,5 +1,5 @@
 #pragma once
-// The labels of cold blocks and of fragments (Z1, Z2). Persisted, and between stores;
+// The labels of cold blocks and of fragments (Z1, Z2). Persisted, and sent between stores;
 // storaged/coding/block_coder_test.cc has the golden bytes.
 //
 // A block is padded with zeros and cut into at most kChunksMax chunks of whole units. Each data
@@ -17,7 +17,7 @@ namespace dfs {
 struct Manifest {
   BlockId block;
   ErasureCode code;
-  BlockVersion tag;  // that the block has when it becomes cold
+  BlockVersion tag;  // The version that the block has when it becomes cold.
   uint32_t length = 0;
   UnitSet filled = {}, allocated = {};  // as in BlockStore
   std::vector<uint64_t> chunkSums = {};
@@ -28,15 +28,17 @@ struct Manifest {
   uint32_t fragmentBytes() const { return fragmentBytesOf(length, code); }
 
   std::string encode() const;
-  static std::optional<Manifest> decode(const std::string& label);  // none: it is malformed
+  static std::optional<Manifest> decode(const std::string& label);
+  // Returns nothing if the label is malformed.
   static uint64_t idOf(const std::string& label);
-  uint64_t id() const { return idOf(encode()); }  // equal only for equal manifests
+  uint64_t id() const { return idOf(encode()); }  // Equal only for equal manifests.
 };
 
 struct FragmentLabel {
   Manifest manifest;
   uint8_t position = 0;
-  uint64_t sealedIn = 0;  // an epoch of the chain; 0: it is not sealed (Z9)
+  uint64_t sealedIn = 0;
+  // The chain's epoch in which the fragment was sealed (Z9), or 0 if it is not sealed.
 
   std::string encode() const;
   static std::optional<FragmentLabel> decode(const std::string& label);
@@ -50,7 +52,9 @@ inline Bytes labelToWire(const std::string& label) {
   return kj::arrayPtr(label.data(), label.size()).asBytes();
 }
 
-bool isValidState(BlockId block, const StoredBlock& state);  // it has no label, or its own manifest
-std::optional<Manifest> manifestOf(BlockStore& store, BlockId block);  // none: it is not cold
+bool isValidState(BlockId block, const StoredBlock& state);
+// Returns whether the state has no label, or a manifest with this block's id and length.
+std::optional<Manifest> manifestOf(BlockStore& store, BlockId block);
+// Returns nothing if the block is not cold.
 
 }  // namespace dfs

@@ -21,7 +21,8 @@ class NewUnits {
 
   LoggedUnits logged(const Layout& places) const;
   Task<Errno> write(Segments& segments, Layout places) const;
-  // Places of units that are not among these only get space. NO_SPACE, IO.
+  // Writes the units to their places. Places of other units are only preallocated.
+  // Errors: NO_SPACE, IO.
 
  private:
   struct Unit {

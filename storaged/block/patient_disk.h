@@ -1,5 +1,6 @@
 #pragma once
-// A disk whose calls wait when the process has run out of descriptors, instead of failing: that is no fault of the disk.
+// A disk whose calls wait instead of failing when the process has run out of file descriptors,
+// because that is no fault of the disk.
 //
 // Thread: the loop's. Owner: StoreParts.
 

@@ -1,8 +1,10 @@
 #pragma once
-// A disk on which the first open of each file discards the pages that an earlier process has failed to write (Y12).
+// A disk on which the first open of each file discards the pages that an earlier process has failed
+// to write (Y12).
 //
-// A start relies on what it reads, so its files are reloaded. Files that are first opened later hold nothing unsynced that the index
-// names, and need no sync. Their pages are evicted all the same: ext4 may take a failed page's extent for written, and lose the next
+// A start relies on what it reads, so the files that it opens are reloaded. Files that are first
+// opened later hold nothing unsynced that the index names, and need no sync. Their pages are
+// evicted all the same, because ext4 may treat a failed page's extent as written, and lose the next
 // write there too.
 //
 // Thread: the loop's. Owner: StoreParts. It keeps the name of each file that was opened.

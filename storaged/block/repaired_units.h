@@ -1,6 +1,7 @@
 #pragma once
-// Remembers which blocks have replaced bad shared units by good copies, so that the other blocks that refer to the bad ones can
-// share these copies (B6). Entries are hints: the caller compares the bytes. One that is forgotten costs one more copy.
+// Remembers which blocks have replaced bad shared units by good copies, so that the other blocks
+// that refer to the bad units can share these copies (B6). Entries are only hints, and the caller
+// compares the bytes. A forgotten entry costs one more copy.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -34,7 +35,7 @@ class RepairedUnits {
     BlockId block;
     UnitSet units;
   };
-  std::multimap<uint64_t, Copy> bySlot_;  // of the bad units
+  std::multimap<uint64_t, Copy> bySlot_;  // Keyed by the slot of the bad units.
 };
 
 }  // namespace dfs::block

@@ -10,10 +10,11 @@
 namespace dfs::block {
 
 struct DiscardedTail {
-  uint64_t lastSequence;            // of the records before the gap
-  const std::set<BlockId>& undone;  // by such records, for want of their data
+  uint64_t lastSequence;  // The number of the last record before the gap.
+  const std::set<BlockId>& undone;
+  // The blocks whose updates before the gap were undone, because their data was missing.
   const std::vector<StrayRecord>& strays;
-  bool mayLackSyncRecords;  // the log is an older release's, or has unreadable sectors
+  bool mayLackSyncRecords;  // An older release wrote the log, or it has unreadable sectors.
 };
 
 std::set<BlockId> possiblySyncedBlocks(const DiscardedTail& tail);

@@ -1,5 +1,5 @@
 #pragma once
-// The free space of a store, and what of it is promised to updates (C8).
+// Tracks the free space of a store, and how much of it is reserved for updates (C8).
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -13,16 +13,23 @@ class Room {
   Room(Env& env, SlotPool& pool, UnitAllocator& allocator, CheckpointTrigger& checkpoint);
   KJ_DISALLOW_COPY(Room);
 
-  SpaceInfo space();       // nothing is free while isIndexDiskFull()
-  bool isIndexDiskFull();  // only if the index is on another file system; up to a second ago
-  uint64_t floorBytes() const { return floorBytes_; }  // kept for erasing and the index (R5)
-  bool fits(uint64_t bytes, uint64_t loanBytes = 0);   // at most half the floor is lent
+  SpaceInfo space();  // Reports no free space while isIndexDiskFull().
+  bool isIndexDiskFull();
+  // Can be true only if the index is on another file system. The answer may be a second old.
+  uint64_t floorBytes() const { return floorBytes_; }
+  // The space that is reserved for erasing and for the index (R5).
+  bool fits(uint64_t bytes, uint64_t loanBytes = 0);
+  // Up to `loanBytes` may be borrowed from the floor, but at most half of the floor.
   bool isShort() { return space().freeBytes < 2 * floorBytes_; }
-  bool canSpare(uint64_t bytes);  // until the next checkpoint, and nobody will miss them
+  bool canSpare(uint64_t bytes);
+  // Returns whether space is so plentiful that these bytes can be tied up until the next
+  // checkpoint.
 
   bool reserve(BlockId block, uint64_t bytes);
-  bool unreserve(BlockId block);  // false: there was no reservation
-  void noteRefusal();             // by the disk: a quota shows only to who writes
+  bool unreserve(BlockId block);  // Returns false if there was no reservation.
+  void noteRefusal();
+  // Notes that the disk has refused a write. The store then counts as full for a second, because a
+  // file system quota shows only when writing.
 
  private:
   Env& env_;

@@ -1,6 +1,7 @@
 #pragma once
-// The empty file `unverified`. It exists from the first sign of wide damage until a scrub has read every block (H13), so that a restart
-// does not forget it. It needs no data block, and older releases ignore it.
+// Manages the empty file `unverified`. It exists from the first sign of widespread damage until a
+// scrub has read every block (H13), so that a restart does not forget the damage. It needs no data
+// block, and older releases ignore it.
 //
 // Thread: the loop's. The disk outlives the calls.
 
@@ -9,8 +10,8 @@
 
 namespace dfs {
 
-Task<bool> hasScrubMark(Disk& disk);    // also if that cannot be told
-Task<Errno> setScrubMark(Disk& disk);   // durably
-Task<void> clearScrubMark(Disk& disk);  // a mark that stays costs another scrub
+Task<bool> hasScrubMark(Disk& disk);    // Also returns true if that cannot be determined.
+Task<Errno> setScrubMark(Disk& disk);   // The mark is durable.
+Task<void> clearScrubMark(Disk& disk);  // Ignores errors. A mark that stays costs another scrub.
 
 }  // namespace dfs

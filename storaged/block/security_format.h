@@ -1,8 +1,9 @@
 #pragma once
 // The files in which a store records the state of a secure cluster (A12).
 //
-// The file `revoked` is a sequence of 16-byte machine ids, and only grows. A crash may leave part of the last one, which is written again.
-// The empty file `closed` exists once the cluster is closed.
+// The file `revoked` is a sequence of 16-byte machine ids, and only grows. A crash may leave part
+// of the last id, which is then written again. The empty file `closed` exists once the cluster is
+// closed.
 //
 // Thread: any.
 

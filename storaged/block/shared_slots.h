@@ -1,6 +1,7 @@
 #pragma once
-// The part of the index that says which blocks use a slot, and how many refer to each of its units (B7). It covers only blocks that
-// have ever shared a unit, and follows from their layouts, so it is not logged.
+// The part of the index that says which blocks use a slot, and how many refer to each of its units
+// (B7). It covers only blocks that have ever shared a unit, and follows from their layouts, so it
+// is not logged.
 //
 // Thread: the loop's. Owner: BlockIndex.
 

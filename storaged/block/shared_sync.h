@@ -1,9 +1,9 @@
 #pragma once
-// Runs one sync at a time. A sync that is under way may have begun before what a caller wants covered, so all who come meanwhile share
-// the next one.
+// Runs one sync at a time. A sync that is under way may have begun before the writes that a caller
+// wants covered, so all callers that arrive meanwhile share the next sync.
 //
-// Thread: the loop's. Owner: whoever syncs.
-// Invariant: a sync that was asked for runs to its end, also if its callers have gone.
+// Thread: the loop's. Owner: the object that syncs.
+// Invariant: a sync that was asked for runs to its end, even if its callers have gone.
 
 #include "common/async/task.h"
 #include "common/base/outcome.h"
@@ -17,7 +17,7 @@ class SharedSync {
   explicit SharedSync(kj::Function<kj::Promise<Errno>()> sync) : sync_(kj::mv(sync)) {}
   KJ_DISALLOW_COPY(SharedSync);
 
-  kj::Promise<Errno> next();  // one that begins after this call
+  kj::Promise<Errno> next();  // Returns the result of a sync that begins after this call.
 
  private:
   bool idle() const { return current_ == nullptr; }
@@ -27,7 +27,8 @@ class SharedSync {
   kj::Function<kj::Promise<Errno>()> sync_;
   kj::Maybe<kj::ForkedPromise<Errno>> current_;
   kj::Maybe<kj::ForkedPromise<Errno>> next_;
-  kj::Maybe<kj::ForkedPromise<Errno>> last_;  // run() must not drop the promise that owns it
+  kj::Maybe<kj::ForkedPromise<Errno>> last_;
+  // Keeps the finished sync, because run() must not drop the promise that owns it.
 };
 
 }  // namespace dfs::block

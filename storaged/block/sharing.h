@@ -7,11 +7,11 @@
 
 namespace dfs::block {
 
-Layout sharedPart(BlockIndex& index,
-                  const BlockRecord& record);  // what other blocks refer to as well
-Task<std::vector<SharedUnits>> describeSharing(BlockIndex& index,
-                                               BlockId block);  // BlockStore::sharing
-Task<std::vector<SharedUnits>> findSharers(BlockIndex& index,
-                                           BlockId block);  // BlockStore::sharers
+Layout sharedPart(BlockIndex& index, const BlockRecord& record);
+// Returns the places of the block that other blocks refer to as well.
+Task<std::vector<SharedUnits>> describeSharing(BlockIndex& index, BlockId block);
+// Implements BlockStore::sharing().
+Task<std::vector<SharedUnits>> findSharers(BlockIndex& index, BlockId block);
+// Implements BlockStore::sharers().
 
 }  // namespace dfs::block

@@ -1,10 +1,11 @@
 #pragma once
-// Which slots are free. Format 5 has that in its index. After a start in an older one it is unknown until the whole index has been read,
-// which takes long where blocks are many; meanwhile take() returns slots that were never used.
+// Tracks which slots are free. Format 5 has that in its index. After a start in an older format it
+// is unknown until the whole index has been read, which takes long if there are many blocks.
+// Meanwhile take() returns slots that were never used.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
-// Invariant: a free slot has been punched, though a crash may leave it with space (R8). Where the file system cannot punch, it keeps its
-// space until its whole segment is free.
+// Invariant: a free slot has been punched, though a crash may leave it with space (R8). Where the
+// file system cannot punch, a free slot keeps its space until its whole segment is free.
 
 #include "storaged/block/free_slots.h"
 #include "storaged/block/layout.h"
@@ -18,55 +19,62 @@ class SlotPool {
   KJ_DISALLOW_COPY(SlotPool);
 
   using Ends = std::vector<uint64_t>;
-  const Ends& ends() const { return ends_; }  // of each kind, the first slot that was never used
+  const Ends& ends() const { return ends_; }  // For each kind, the first slot that was never used.
   void wereUsed(const Ends& ends);
   void wereUsed(const Layout& layout);
   Task<std::vector<uint64_t>> retake(uint64_t slot);
-  // In a replay of format 5: an intent names it. Returns the slots that this takes: it may have been free, or others were taken before it.
+  // Marks a slot as used because an intent names it, in a replay of format 5. Returns the slots
+  // that this newly takes: the slot itself if it was free, and any never-used slots before it.
 
   void startMarking();
-  void markUsed(uint64_t slot,
-                bool shared);       // for each block of the index; throws if that is damaged
-  void markDropped(uint64_t slot);  // a block has left it: only release() may make it free
+  void markUsed(uint64_t slot, bool shared);
+  // Call this for each slot of each block in the index. Throws if the index is damaged.
+  void markDropped(uint64_t slot);
+  // Notes that a block has left the slot. Only release() may make the slot free.
   Task<void> allMarked();
 
-  uint64_t take(size_t kind);                        // one that has space, or the lowest
-  Task<Errno> release(std::vector<uint64_t> slots);  // REQUIRES: ascending
+  uint64_t take(size_t kind);  // Takes a free slot that still has its space, or else the lowest.
+  Task<Errno> release(std::vector<uint64_t> slots);  // REQUIRES: the slots are in ascending order.
   Task<Outcome<uint64_t>> punchFree(uint64_t from);
-  // Punches the next run of free slots of that kind once more, and returns its end. NO_ENT: there is none.
+  // Punches the next run of free slots of that kind once more, and returns the run's end. Fails
+  // with NO_ENT if there is no such run.
   bool hasFree();
-  bool isInThinSegment(uint64_t slot);  // most slots there are free
+  bool isInThinSegment(uint64_t slot);  // Returns whether most slots in its segment are free.
   uint64_t keptBytes() const { return keptBytes_; }
-  // Of free slots that still have their space. An estimate: the file system only tells what a whole segment occupies, and that is divided
-  // evenly among its written slots. So it is too high where the smaller blocks were freed, and writes may then meet NO_SPACE on the disk.
-  // Where it tells nothing, each slot counts with its full size.
-  Task<void> measureKept();  // after a start, once the free slots are known
+  // Estimates the space that free slots still occupy. The file system only tells what a whole
+  // segment occupies, and that is divided evenly among the segment's written slots. So the estimate
+  // is too high where the smaller blocks were freed, and writes may then meet NO_SPACE on the disk.
+  // Where the file system tells nothing, each slot counts with its full size.
+  Task<void> measureKept();  // Call this after a start, once the free slots are known.
 
  private:
   struct Kept {
     uint64_t slots;
     uint64_t bytesEach;
-    uint64_t end;  // they lie before this slot
+    uint64_t end;  // These slots lie before this one.
   };
 
   bool mayTake(uint64_t slot) const;
   uint64_t takeUnused(size_t kind);
-  Task<Outcome<Segments::Space>> punchRun(uint64_t first, uint64_t end);  // within a segment
-  Task<Errno> settleUnpunched(uint64_t segment);       // empties it if it is unused, or measures it
-  std::optional<uint64_t> lowestKept(uint64_t from);   // of the same kind
+  Task<Outcome<Segments::Space>> punchRun(uint64_t first, uint64_t end);
+  // REQUIRES: the run lies within one segment.
+  Task<Errno> settleUnpunched(uint64_t segment);
+  // Empties the segment if it is unused, and otherwise measures the space that its free slots keep.
+  std::optional<uint64_t> lowestKept(uint64_t from);  // Considers only slots of the same kind.
   void setKept(uint64_t segment, Kept kept);
   uint64_t usedEndOf(uint64_t segment) const;
 
   Segments& segments_;
   FreeSlots free_;
   Ends ends_;
-  std::multiset<uint64_t> busy_;   // segments of which no free slot may be taken now
-  std::map<uint64_t, Kept> kept_;  // by segment; each has at least that many free slots
+  std::multiset<uint64_t> busy_;   // The segments of which no free slot may be taken now.
+  std::map<uint64_t, Kept> kept_;  // By segment. Each segment has at least Kept::slots free slots.
   uint64_t keptBytes_ = 0;
-  std::array<uint64_t, kSlotBytes.size()> nextKept_{};  // by kind: where take() looks first
+  std::array<uint64_t, kSlotBytes.size()> nextKept_{};  // Where take() looks first, for each kind.
   bool marking_ = false;
-  std::array<std::vector<bool>, kSlotBytes.size()> marked_;  // the slots from before the start
-  std::set<uint64_t> dropped_;                               // while marking
+  std::array<std::vector<bool>, kSlotBytes.size()> marked_;
+  // Which of the slots from before the start are in use.
+  std::set<uint64_t> dropped_;  // The slots that were dropped while marking.
 };
 
 }  // namespace dfs::block

@@ -1,8 +1,10 @@
 #pragma once
-// Slots: places on a store's disk, usually for one block each. A slot is as large as its block needs now. So small blocks lie side by side in
-// few files, are written, synced and read ahead together, and a block that outgrows its slot moves to a larger one.
+// Slots are places on a store's disk, usually for one block each. A slot is as large as its block
+// needs now. So small blocks lie side by side in few files, and are written, synced and read ahead
+// together. A block that outgrows its slot moves to a larger one.
 //
-// The number of a slot, as the index keeps it: its kind in the upper 16 bits, and which of that kind. A segment file has slots of one kind.
+// A slot's number, as the index keeps it, has the slot's kind in the upper 16 bits, and its
+// position among the slots of that kind in the rest. A segment file has slots of one kind.
 //
 // Thread: any; pure functions.
 
@@ -15,9 +17,10 @@ namespace dfs::block {
 
 inline constexpr std::array<uint32_t, 6> kSlotBytes{kBlockBytes, 4u << 10,   16u << 10,
                                                     64u << 10,   256u << 10, 8u << 10};
-// By kind. Persisted: a new one goes to the end.
-inline constexpr size_t kSumsKind =
-    5;  // holds the sums of a large block, from format 5 on; those before it hold blocks
+// By kind. Persisted: a new kind goes to the end.
+inline constexpr size_t kSumsKind = 5;
+// A slot of this kind holds the checksums of a large block, from format 5 on. The kinds before it
+// hold blocks.
 inline constexpr uint32_t kSegmentBytes = 64u << 20;
 
 constexpr uint64_t firstSlot(size_t kind) {
@@ -31,7 +34,7 @@ constexpr uint32_t bytesIn(uint64_t slot) {
 }
 
 constexpr size_t kindFor(uint32_t blockBytes) {
-  // The smallest that holds them.
+  // Returns the kind of the smallest slots that hold so many bytes.
   for (size_t kind = 1; kind < kSumsKind; ++kind) {
     if (blockBytes <= kSlotBytes[kind]) return kind;
   }
@@ -39,7 +42,7 @@ constexpr size_t kindFor(uint32_t blockBytes) {
 }
 
 constexpr uint64_t segmentOf(uint64_t slot) {
-  // Its kind above, too.
+  // A segment's number also has the kind in its upper 16 bits.
   return firstSlot(kindOf(slot)) |
          (slot - firstSlot(kindOf(slot))) / (kSegmentBytes / bytesIn(slot));
 }

@@ -1,5 +1,6 @@
 #pragma once
-// Whether the store is in service, and what damage to its own records it has met. The first failed write or sync ends the service (W5).
+// Tracks whether the store is in service, and what damage to its own records it has met. The first
+// failed write or sync takes it out of service (W5).
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -28,12 +29,12 @@ class StoreHealth final : public kj::TaskSet::ErrorHandler, public DamageListene
                               nameOf(err)));
     return Errno::IO;
   }
-  Errno check(Errno err, const char* what) {  // a full disk is no failure
+  Errno check(Errno err, const char* what) {  // A full disk does not count as a failure.
     return err == Errno::OK || err == Errno::NO_SPACE ? err : fail(err, what);
   }
 
   void survived(std::string what) override {
-    constexpr uint64_t kAllLoggedUpTo = 100;  // a lost file has millions of pages
+    constexpr uint64_t kAllLoggedUpTo = 100;  // A lost file has millions of pages.
     if (++condition_.damages <= kAllLoggedUpTo || std::has_single_bit(condition_.damages))
       KJ_LOG(WARNING, "damage on this store's disk", what.c_str(), condition_.damages);
     condition_.lastDamage = kj::mv(what);
@@ -41,7 +42,7 @@ class StoreHealth final : public kj::TaskSet::ErrorHandler, public DamageListene
     damaged_.wake();
   }
   void cannotGoOn(std::string what) override {
-    if (use_ == StoreUse::RESCUE) return;  // it reads what else there is
+    if (use_ == StoreUse::RESCUE) return;  // A rescue goes on to read what is left.
     leaveService({kj::Exception::Type::FAILED, __FILE__, __LINE__,
                   kj::str("the disk is damaged: this store is out of service; ", what.c_str())});
   }

@@ -1,5 +1,6 @@
 #pragma once
-// The state of a store, on which the journal, reads, updates, checkpoints and recovery work. Each part uses only those before it.
+// The state of a store, on which the journal, reads, updates, checkpoints and recovery work. Each
+// part uses only those before it.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -24,7 +25,8 @@ struct StoreParts {
         health(env.clock, *cell, use) {}
 
   double backlog() {
-    // What the next checkpoint has to store, as a share of what should cause one.
+    // Returns what the next checkpoint has to store, as a share of the amount that should cause
+    // one.
     constexpr double kIndexBytes = 2 << 20, kDroppedSlots = 16'384;
     auto sumBytes = static_cast<double>(sumSlots.changedCount() * kSlotBytes[kSumsKind]);
     return std::max({static_cast<double>(kv.bytesSinceCommit()) / kIndexBytes,

@@ -1,9 +1,11 @@
 #pragma once
-// The checksums of large blocks, each block's in a slot of its own outside the index (B10). Changed ones stay in memory, since the log
-// has the changes, and a checkpoint writes them to a new slot before it commits the index that names it.
-// On a full disk the checkpoint goes ahead without them (R5): they are written by a later one, or computed anew from the data after a restart.
+// Stores the checksums of large blocks, each block's in a slot of its own outside the index (B10).
+// Changed checksums stay in memory, since the log has the changes. A checkpoint writes them to a
+// new slot before it commits the index that names that slot.
+// On a full disk the checkpoint goes ahead without them (R5). They are then written by a later
+// checkpoint, or recomputed from the data after a restart.
 //
-// Thread: the loop's. Owner: BlockIndex.
+// Thread: the loop's. Owner: StoreParts.
 
 #include "common/storage/ballast.h"
 #include "storaged/block/block_sums.h"
@@ -19,27 +21,33 @@ class SumSlots {
   KJ_DISALLOW_COPY(SumSlots);
 
   std::optional<BlockSums> inMemory(BlockId block, const SumsEntry& entry) const;
-  Task<std::optional<BlockSums>> read(
-      SumsEntry entry);  // null: damaged, or the slot has been used again
+  Task<std::optional<BlockSums>> read(SumsEntry entry);
+  // Returns null if the slot is damaged or has been reused.
   std::optional<BlockSums> cached(BlockId block, const SumsEntry& entry, const UnitSet& units);
-  // As inMemory(), or from the cache; those of other units may be missing.
-  void cache(const SumsEntry& entry, const BlockSums& sums);  // which read() has returned
+  // Like inMemory(), but also looks in the cache. The checksums of units outside `units` may be
+  // missing.
+  void cache(const SumsEntry& entry, const BlockSums& sums);  // `sums` is what read() has returned.
   Task<std::optional<BlockSums>> recompute(SumsEntry entry, Layout layout);
-  // From the block's data. Null unless they have the entry's checksum: the data is damaged too, or has changed.
+  // Recomputes the checksums from the block's data. Returns null if they do not match the entry's
+  // checksum, which means that the data is damaged too, or has changed.
 
   void change(BlockId block, BlockSums sums) { changed_.insert_or_assign(block, kj::mv(sums)); }
   void forget(BlockId block) { changed_.erase(block); }
   std::vector<BlockId> changed() const;
   size_t changedCount() const { return changed_.size(); }
 
-  void place(BlockId block, uint64_t slot,
-             SumsEntry& entry);  // changed ones, which the entry names from now on
-  Task<Errno> writePlaced();     // durably, as far as there is room. IO
-  bool hasDeferred() const { return !deferred_.empty(); }  // for lack of room
-  void release(uint64_t slot) { deferred_.erase(slot); }   // no entry names it any more
+  void place(BlockId block, uint64_t slot, SumsEntry& entry);
+  // Assigns the block's changed checksums to the slot, and makes `entry` name that slot.
+  Task<Errno> writePlaced();
+  // Writes the placed checksums durably, as far as there is room. Errors: IO.
+  bool hasDeferred() const { return !deferred_.empty(); }
+  // Returns whether some checksums are unwritten for lack of room.
+  void release(uint64_t slot) { deferred_.erase(slot); }
+  // Call this when no entry names the slot any more.
 
  private:
-  static constexpr size_t kDeferredMax = 4096;  // the others are computed anew when they are needed
+  static constexpr size_t kDeferredMax = 4096;
+  // Checksums beyond this many deferred slots are recomputed when they are needed.
 
   Task<Errno> write(uint64_t slot, std::string bytes);
 

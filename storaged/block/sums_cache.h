@@ -1,10 +1,10 @@
 #pragma once
-// The verified contents of the sum slots that reads have used lately (B10).
+// Caches the verified contents of the checksum slots that reads have used lately (B10).
 //
 // Thread: the loop's. Owner: SumSlots.
 // Invariants:
-//   1. An entry is found only with the checksum that a block's record has of it, so none is ever
-//      stale, and a slot that is freed or used again needs no invalidation.
+//   1. An entry is found only with the checksum that a block's record has of it, so no entry is
+//      ever stale, and a slot that is freed or reused needs no invalidation.
 //   2. It holds at most kSlotsMax entries, of up to 8 KiB each.
 
 #include "common/base/oldest.h"
@@ -23,7 +23,8 @@ class SumsCache {
   static constexpr size_t kSlotsMax = 1024;
 
   const std::vector<uint64_t>* find(const SumsEntry& entry) {
-    // The sums of entry.data, valid until the next insert(); or null.
+    // Returns the checksums of entry.data, valid until the next insert(), or null if they are not
+    // cached.
     auto found = slots_.find({entry.slot, entry.checksum});
     if (found == slots_.end() || found->second.sums.size() != entry.data.count()) return nullptr;
     found->second.lastUse = ++uses_;

@@ -1,6 +1,6 @@
 #pragma once
-// Keeps a store's disk in order in the background: returns space that a crash has left without a reference (R8), rewrites scattered
-// blocks (B13), and has the index verified.
+// Keeps a store's disk in order in the background: frees space that a crash has left without a
+// reference (R8), rewrites scattered blocks (B13), and has the index verified.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -16,10 +16,11 @@ class Tidier {
       : parts_(parts), journal_(journal), reader_(reader), locks_(locks) {}
   KJ_DISALLOW_COPY(Tidier);
 
-  Task<void>
-  sweepAll();  // after each start in format 4, which does not know whether it has crashed
-  Task<void> sweepAfterCrash(
-      std::set<BlockId> lastWritten);  // the likeliest places; scrubs do the rest
+  Task<void> sweepAll();
+  // Punches all unused space. Runs after each start in format 4, which does not record whether the
+  // store has crashed.
+  Task<void> sweepAfterCrash(std::set<BlockId> lastWritten);
+  // Punches unused space where a crash is likeliest to have left data. Scrubs do the rest.
 
   // As in BlockStore.
   Task<void> tidy(BlockId block);
@@ -27,8 +28,9 @@ class Tidier {
   void endScrub();
 
  private:
-  Task<bool> punchNextFree(uint64_t& from,
-                           size_t kindsEnd);  // false: no more. `from` outlives the call
+  Task<bool> punchNextFree(uint64_t& from, size_t kindsEnd);
+  // Punches the next run of free slots, and returns false if there is none. `from` outlives the
+  // call.
   bool isSweepDue() const { return parts_.index.space.sweepsDue > 0 && parts_.index.hasTree(); }
   Task<void> sweep(BlockId block);
   bool isWorthRewriting(const BlockRecord& record);
@@ -38,7 +40,7 @@ class Tidier {
   Journal& journal_;
   BlockReader& reader_;
   BlockLocks& locks_;
-  std::optional<uint64_t> scrubbedFreeTo_;  // once the index has been verified
+  std::optional<uint64_t> scrubbedFreeTo_;  // Set once the index has been verified.
 };
 
 }  // namespace dfs::block

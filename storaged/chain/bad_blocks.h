@@ -1,16 +1,21 @@
 #pragma once
-// The blocks here that do not match their sums. Each is handed to a BlockRepairer, and reported until it is good again.
+// Lists the blocks on this store that do not match their checksums. Each is handed to a
+// BlockRepairer, and reported until it is good again.
 //
-// Thread: the loop's. Owner: Server; outlives who reports here. Invariants:
+// Thread: the loop's. Owner: Server. It outlives the objects that report to it.
+// Invariants:
 //   1. An entry is removed only when its block has become good or was deleted.
-//   2. If there may be bad blocks that are not listed, the store is unverified until a scrub has read everything (H13): the list was
-//      full or unreadable, a segment file is damaged, or many were found.
-//   3. A copy is replaced only if it is still the one that was found bad (C7), once per block at a time.
+//   2. If there may be bad blocks that are not listed, the store is unverified until a scrub has
+//      read everything (H13). That is the case if the list was full or unreadable, a segment file
+//      is damaged, or many bad blocks were found.
+//   3. A replica is replaced only if it is still the one that was found bad (C7). A block has at
+//      most one repair at a time.
 //   4. The blocks that share units with a bad one are verified too.
 //
-// File `bad-blocks`, so that a restart forgets none: text, the first line says "1", each other one is a block's id and, if no other
-// member has a good copy, " lost". Written as bad-blocks.new, synced, renamed. An entry that is no longer true is checked like any
-// other. Whether the store is unverified is in block/scrub_mark.h.
+// The text file `bad-blocks` keeps the list across restarts. Its first line says "1". Each other
+// line is a block's id, followed by " lost" if no other member has a good replica. The file is
+// written as bad-blocks.new, synced and renamed. An outdated entry is checked like any other.
+// block/scrub_mark.h records whether the store is unverified.
 
 #include "common/async/background_tasks.h"
 #include "common/async/waiting.h"
@@ -23,12 +28,14 @@
 
 namespace dfs {
 
-inline constexpr size_t kBadBlocksMax = 65'536;  // about 14 MB
+inline constexpr size_t kBadBlocksMax = 65'536;  // So many entries take about 14 MB.
 
 struct Repaired {
-  Errno err = Errno::OK;  // AGAIN: an online member did not answer; NO_SPACE, NO_BLOCK, IO: here
-  UnitSet left = {};      // no good replica of these was found
-  bool lost = false;      // some are left, and no member that was not asked can have them
+  Errno err = Errno::OK;
+  // AGAIN means that an online member did not answer. NO_SPACE, NO_BLOCK and IO refer to this
+  // store.
+  UnitSet left = {};  // The units of which no good replica was found.
+  bool lost = false;  // Some units are left, and no member that was not asked can have them.
 
   bool whole() const { return err == Errno::OK && left.none(); }
 };
@@ -44,11 +51,11 @@ class BadBlocks final {
  public:
   struct Bad {
     BlockVersion at;
-    bool lost = false;                     // no member has a good replica of `left`
-    UnitSet left = {};                     // what the last repair could not find
-    std::optional<uint64_t> triedMs = {};  // when that was
+    bool lost = false;                     // No member has a good replica of `left`.
+    UnitSet left = {};                     // The units that the last repair could not find.
+    std::optional<uint64_t> triedMs = {};  // When the last repair was tried.
 
-    uint32_t intactBytes() const;  // before the first of `left`
+    uint32_t intactBytes() const;  // Returns the number of bytes before the first unit of `left`.
   };
 
   struct Counts {
@@ -59,42 +66,51 @@ class BadBlocks final {
             BlockRepairer& repairer, size_t entriesMax = kBadBlocksMax);
   KJ_DISALLOW_COPY(BadBlocks);
 
-  Task<void> load();  // what the last run knew; before the first block is served
-  Task<void> save();  // unless the files are up to date
+  Task<void> load();  // Loads the list of the last run. Call this before the first block is served.
+  Task<void> save();  // Does nothing if the files are up to date.
 
   void found(BlockId block);
-  // It did not match. Whoever calls may hold its lock.
-  void relabeled(BlockId block, BlockVersion from);  // it has a new version, with the same bytes
+  // Reports a block that did not match its checksums. The caller may hold the block's lock.
+  void relabeled(BlockId block, BlockVersion from);
+  // Notes that the block has a new version with the same bytes.
   kj::Promise<void> nextFound() {
     return found_.next();
-  }  // one that was not known, or a need for a scrub
+  }  // Resolves when a bad block is found that was not known, or a scrub becomes necessary.
 
-  void holdsLostUnits(BlockId block);  // as found(), where the disk is not to blame
+  void holdsLostUnits(BlockId block);
+  // Lists a block that was stored with lost units. Unlike found(), this does not count as damage to
+  // the disk.
 
   Task<Repaired> repairLocked(BlockId block);
-  // As BlockRepairer::repair, with its requirements; the outcome is noted here.
-  kj::Promise<Repaired> repair(BlockId block);  // takes the lock itself, and may be cancelled
-  void repaired(BlockId block);                 // by somebody else
+  // Like BlockRepairer::repair(), with the same requirements. Also records the outcome.
+  kj::Promise<Repaired> repair(BlockId block);
+  // Takes the block's lock itself, and may be cancelled.
+  void repaired(BlockId block);  // Notes that the block was repaired by other means.
 
-  const Bad* stillBad(BlockId block) const;  // null also if it was written to since
+  const Bad* stillBad(BlockId block) const;
+  // Returns null if the block is not listed, or was written to since it was found bad.
   const std::map<BlockId, Bad>& all() const { return bad_; }
   const std::map<ChainId, Counts>& countsByChain() const {
     return counts_;
-  }  // with fragments' keys
+  }  // Fragments are counted too, under the chain ids in their keys.
+
   bool isFull() const { return bad_.size() >= entriesMax_; }
   size_t lost() const;
   size_t fragments() const;
-  uint64_t changes() const { return changes_; }  // grows with each
+  uint64_t changes() const { return changes_; }  // Grows with each change of the list.
   uint64_t repairedBlocks() const { return repaired_; }
-  int64_t repairedAtSec() const { return repairedAtSec_; }  // the last one, since 1970
+  int64_t repairedAtSec() const { return repairedAtSec_; }
+  // The time of the last repair, since 1970.
   kj::Maybe<BlockVersion> intactVersion(BlockId block, uint32_t bytes);
-  // Null: its first `bytes` are missing, uncommitted, damaged or cold, and cannot be shared.
+  // Returns the block's version, or null if its first `bytes` are missing, uncommitted, damaged or
+  // cold, and so cannot be shared.
 
   bool isUnverified() const { return isUnverified_; }
   bool hasRoomForScrub() const { return bad_.size() <= entriesMax_ / 2; }
   void scrubBegins();
-  void scrubEnds();                // it has read every block since scrubBegins()
-  Task<void> awaitFewerRepairs();  // repairs hold their blocks' locks while they queue
+  void scrubEnds();  // Notes that the scrub has read every block since scrubBegins().
+  Task<void> awaitFewerRepairs();
+  // Waits until few repairs are queued, because repairs hold their blocks' locks while they queue.
 
  private:
   bool mayRepair(BlockId block) const {
@@ -102,7 +118,9 @@ class BadBlocks final {
   }
   void note(BlockId block, const Bad& now);
   void forget(BlockId block);
-  void requireNewScrub();  // the one under way may have passed a bad block that is not listed
+  void requireNewScrub();
+  // The scrub under way does not suffice, because it may have passed a bad block that is not
+  // listed.
   Task<void> followDamagedFiles();
   void startTending();
   Task<void> checkNextPage();
@@ -115,7 +133,7 @@ class BadBlocks final {
   Task<void> recheck(BlockId block);
   Task<Errno> verify(BlockId block, UnitSet skipped = {});
   Task<Errno> writeList();
-  Task<bool> readList();  // false: it may be incomplete
+  Task<bool> readList();  // Returns false if the list may be incomplete.
 
   Env& env_;
   ViewKeeper& keeper_;
@@ -125,14 +143,14 @@ class BadBlocks final {
   const size_t entriesMax_;
 
   std::map<BlockId, Bad> bad_;
-  std::map<ChainId, Counts> counts_;  // of `bad_`
+  std::map<ChainId, Counts> counts_;  // Counts the entries of `bad_`.
   std::set<BlockId> mending_;
   Signal found_, mended_;
   FifoLock saving_;
-  BlockId checkedTo_;            // by checkNextPage()
-  ChainId retriedChain_;         // by retryOne()
-  uint64_t retryRounds_ = 0;     // through all chains
-  std::set<ChainId> dueChains_;  // all their entries are to be tried again
+  BlockId checkedTo_;            // The position of checkNextPage().
+  ChainId retriedChain_;         // The position of retryOne().
+  uint64_t retryRounds_ = 0;     // How often retryOne() has gone through all chains.
+  std::set<ChainId> dueChains_;  // The chains whose entries are all to be tried again.
   bool isUnverified_ = false, needsNewScrub_ = false, hasSaveFailed_ = false;
   uint64_t findsSinceScrub_ = 0, damagedFilesSeen_ = 0;
   bool tending_ = false;

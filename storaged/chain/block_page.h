@@ -1,7 +1,8 @@
 #pragma once
-// A page of a store's blocks, read without holding up the loop.
+// Lists a page of a store's blocks without holding up the event loop.
 //
-// Thread: the loop's. Clock and store outlive the call. Each block is as it was at some moment during the call.
+// Thread: the loop's. The clock and the store outlive the call. Each block is listed as it was at
+// some moment during the call.
 
 #include "common/async/task.h"
 #include "storaged/block/block_store.h"
@@ -22,12 +23,14 @@ inline IdRange idsOf(ChainId chain) {
 struct ListedBlock {
   StoredBlock state;
   uint64_t digest = 0;
-  bool isBad = false;  // known to fail its checksums; only from ReplicaClient::list()
+  bool isBad = false;
+  // The block is known to fail its checksums. Only ReplicaClient::list() sets this.
 };
 
 struct BlockPage {
   std::map<BlockId, ListedBlock> blocks;
-  bool atEnd = false;  // otherwise there is at least one block; on a slow disk perhaps no more
+  bool atEnd = false;
+  // If false, the page has at least one block, but on a slow disk perhaps no more.
 };
 
 enum class Digests { WITHOUT, WITH };
@@ -35,6 +38,7 @@ enum class Digests { WITHOUT, WITH };
 Task<BlockPage> readBlockPage(Clock& clock, BlockStore& store, IdRange range, uint32_t blocksMax,
                               Digests digests);
 
-bool isSmallBlock(BlockStore& store, BlockId block);  // reading it takes far less time than a seek
+bool isSmallBlock(BlockStore& store, BlockId block);
+// Returns whether reading the block takes far less time than a seek.
 
 }  // namespace dfs

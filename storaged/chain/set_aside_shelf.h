@@ -1,8 +1,10 @@
 #pragma once
-// Versions of blocks that this store has set aside (C17). They leave only by drop().
+// Keeps the versions of blocks that this store has set aside after an outage (C17). Only drop()
+// removes them.
 //
-// PERSISTED: `set-aside/BLOCK-EPOCH-VERSION`, in hexadecimal, sparse: a checksum of the rest (8 bytes),
-// a bitmap of the lost units, and the block's bytes. A file gets its name once it is synced.
+// PERSISTED: sparse files `set-aside/BLOCK-EPOCH-VERSION`, with the numbers in hexadecimal. Each
+// has a checksum of the rest (8 bytes), a bitmap of the lost units, and the block's bytes. A file
+// gets its name once it is synced.
 //
 // Thread: the loop's. Owner: Server; it outlives its tasks.
 
@@ -23,7 +25,7 @@ struct SetAsideKey {
 
 struct SetAsideBytes {
   kj::Array<kj::byte> data;
-  UnitSet lost = {};  // zeros in `data`
+  UnitSet lost = {};  // These units are zeros in `data`.
 };
 
 class SetAsideShelf {
@@ -31,14 +33,17 @@ class SetAsideShelf {
   explicit SetAsideShelf(Disk& disk) : disk_(disk) {}
   KJ_DISALLOW_COPY(SetAsideShelf);
 
-  Task<void> load();  // throws if the directory cannot be listed
+  Task<void> load();  // Throws if the directory cannot be listed.
   const std::set<SetAsideKey>& all() const { return keys_; }
 
   Task<Errno> put(SetAsideKey key, SetAsideBytes contents);
-  // Durable after sync(). If other contents have that key, these get a higher version. NO_SPACE, IO.
-  Task<Errno> drop(SetAsideKey key);  // likewise; OK if there is none
+  // The change is durable after sync(). If other contents have that key already, the new contents
+  // get a higher version.
+  // Errors: NO_SPACE, IO.
+  Task<Errno> drop(SetAsideKey key);
+  // The change is durable after sync(). Returns OK if there is no such version.
   Task<Errno> sync();
-  Task<Outcome<SetAsideBytes>> get(SetAsideKey key);  // NO_BLOCK, CORRUPT
+  Task<Outcome<SetAsideBytes>> get(SetAsideKey key);  // Errors: NO_BLOCK, CORRUPT.
 
  private:
   Task<Errno> writePartial(Bytes bytes);

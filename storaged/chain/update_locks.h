@@ -40,13 +40,15 @@ class UpdateLocks {
   kj::Promise<kj::Own<Lock>> exclusive(BlockId block) { return enter(block, true); }
   kj::Promise<kj::Own<Lock>> shared(BlockId block) { return enter(block, false); }
   kj::Promise<kj::Own<Lock>> forRead(BlockId block) { return queue(block, false); }
-  // Shared, but without the record in memory: BlockStore::read() fetches it anyway.
+  // Like shared(), but does not load the block's record, since BlockStore::read() fetches it
+  // anyway.
   kj::Promise<kj::Own<Lock>> forUpdate(BlockId block, BlockId base);
-  // The exclusive lock of `block` together with a shared one of `base`, which is another block or zero.
+  // Takes the exclusive lock of `block` together with a shared lock of `base`, which is another
+  // block or zero.
   kj::Maybe<kj::Own<Lock>> tryExclusive(BlockId block);
-  // Null if anybody has it or waits for it.
+  // Returns null if anybody holds the lock or waits for it.
   bool updated(BlockId block) const {
-    // Whether an update has it, or waits: then a read would wait, too.
+    // Returns whether an update holds the lock or waits for it. A read would then wait too.
     auto found = queues_.find(block);
     return found != queues_.end() && (found->second.writer || !found->second.waiters.empty());
   }
@@ -59,16 +61,17 @@ class UpdateLocks {
   struct Queue {
     uint32_t readers = 0;
     bool writer = false;
-    std::list<Waiter> waiters;  // an empty one allocates nothing
+    std::list<Waiter> waiters;  // An empty list allocates nothing.
   };
 
   kj::Promise<kj::Own<Lock>> enter(BlockId block, bool exclusive);
   kj::Promise<kj::Own<Lock>> queue(BlockId block, bool exclusive);
-  kj::Own<Lock> grant(Queue& q, BlockId block, bool exclusive);  // REQUIRES: it has no writer
+  kj::Own<Lock> grant(Queue& q, BlockId block, bool exclusive);
+  // REQUIRES: the queue has no writer.
   void end(BlockId block, bool exclusive);
 
   BlockStore& store_;
-  std::map<BlockId, Queue> queues_;  // only blocks that somebody touches
+  std::map<BlockId, Queue> queues_;  // Has only the blocks whose lock is held or awaited.
 };
 
 }  // namespace dfs

@@ -11,16 +11,20 @@
 namespace dfs {
 
 using FragmentData = kj::Array<kj::byte>;
-using FragmentPieces = std::map<uint8_t, Bytes>;  // by position: the same range of each fragment
+using FragmentPieces = std::map<uint8_t, Bytes>;
+// The same byte range of several fragments, by position.
 
 std::vector<FragmentData> encodeBlock(Manifest& manifest, Bytes block);
-// Returns all fragments, and fills in the manifest's checksums. Throws if the parity does not decode.
-// REQUIRES: the manifest has its code, and the block's length.
+// Returns all fragments, and fills in the manifest's checksums. Throws if the parity does not
+// decode.
+// REQUIRES: the manifest has its code and the block's length filled in.
 
 FragmentData decodePiece(ErasureCode code, const FragmentPieces& pieces, uint8_t position);
-// That range of any fragment, unverified. REQUIRES: at least `code.data` pieces.
+// Computes the same range of the fragment at `position`, without verifying it.
+// REQUIRES: at least `code.data` pieces.
 
 bool matchesChunks(const Manifest& manifest, uint8_t position, uint32_t offset, Bytes piece);
-// REQUIRES: it is a data fragment's, and consists of whole chunks from that offset in the fragment.
+// REQUIRES: `piece` is part of a data fragment, and consists of whole chunks from `offset` in that
+// fragment.
 
 }  // namespace dfs

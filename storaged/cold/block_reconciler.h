@@ -3,7 +3,8 @@
 // fragments that are no longer needed (Z7), and rebuilds, moves and seals the others (Z8).
 //
 // Thread: the loop's. Owner: a coroutine of StripeMonitor, for one run(), which it does not cancel.
-// Invariant: all calls name the epoch in which the block was seen, so none acts on another head's work.
+// Invariant: all calls name the epoch in which the block was seen, so none acts on another head's
+// work.
 
 #include "storaged/cold/cold_parts.h"
 #include "storaged/cold/holdings.h"
@@ -13,7 +14,7 @@ namespace dfs {
 using BlockFate = schema::Registry::Fate;
 using BlockFates = std::vector<BlockFate>;
 using AskFates = kj::Function<kj::Promise<Outcome<BlockFates>>(std::vector<BlockId>)>;
-// The leader, about each of them. It never throws.
+// Asks the leader for the fate of each block. It never throws.
 
 class BlockReconciler {
  public:
@@ -23,7 +24,7 @@ class BlockReconciler {
   KJ_DISALLOW_COPY(BlockReconciler);
 
   Task<Findings> run();
-  const UnitSet& lost() const { return lost_; }  // units that it has found undecodable
+  const UnitSet& lost() const { return lost_; }  // The units that run() has found undecodable.
 
  private:
   Task<Errno> lookAgain();
@@ -45,7 +46,8 @@ class BlockReconciler {
   Task<Errno> seal(Holding& at, bool sealed);
   Task<Errno> remove(Holding& at);
 
-  std::optional<uint64_t> manifestId() const;  // of the block, if it has this code
+  std::optional<uint64_t> manifestId() const;
+  // Returns the id of the block's manifest, if the block has this code.
   bool isSuperseded(const Holding& one) const;
   Holding& targetOf(const Holding& one);
   FragmentClient::To address(const Holding& one) const { return {one.member.node, seen_.epoch}; }
@@ -56,7 +58,7 @@ class BlockReconciler {
   const BlockId block_;
   const ErasureCode code_;
   ChainUpdater::Seen seen_;
-  ChainInfo chain_;  // in that epoch
+  ChainInfo chain_;  // As of the epoch in `seen_`.
   Holdings holdings_;
   UnitSet lost_;
   bool isBeyondRepair_ = false, mayLackManifest_ = false;

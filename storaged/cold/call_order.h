@@ -1,6 +1,7 @@
 #pragma once
-// Executes the calls of a chain's head at a member of its stripes in the order in which they were
-// sent (Z2). Nothing is stored: no message outlives a connection, and a start begins with a new view.
+// At a member of a chain's stripes, executes the calls of the chain's head in the order in which
+// they were sent (Z2). Nothing is stored, because no message outlives a connection, and a start
+// begins with a new view.
 //
 // Thread: the loop's. Owner: ColdData.
 
@@ -15,7 +16,7 @@ class CallOrder {
 
   Task<Outcome<kj::Own<FifoLock::Hold>>> enter(RequestContext sender, ChainId id,
                                                uint64_t sequence);
-  // STALE: a later call has entered. WRONG_EPOCH, WRONG_CLUSTER.
+  // Errors: STALE if a later call has entered already; WRONG_EPOCH; WRONG_CLUSTER.
 
  private:
   struct Chain {

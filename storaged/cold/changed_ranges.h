@@ -1,8 +1,11 @@
 #pragma once
-// Finds the ranges of ids that a pass over a stripe has to list, and has the members remember those that were right (Z7).
+// Finds the ranges of ids that a pass over a stripe has to list, and has the members remember the
+// ranges that were found correct (Z7).
 //
-// Thread: the loop's. Owner: a pass, for one window of ids: find(), noteBlock() for all blocks in changed(), then confirm().
-// Invariant: a range is skipped only if the listing would have shown the same findings, and no work.
+// Thread: the loop's. Owner: a pass, for one window of ids. It calls find(), then noteBlock() for
+// all blocks in changed(), then confirm().
+// Invariant: a range is skipped only if the listing would have shown the same findings, and no
+// work.
 
 #include "storaged/cold/cold_parts.h"
 #include "storaged/cold/holdings.h"
@@ -15,10 +18,11 @@ class ChangedRanges {
       : parts_(parts), id_(id), window_(left), setbacks_(setbacks) {}
   KJ_DISALLOW_COPY(ChangedRanges);
 
-  Task<void> find();  // REQUIRES: this is the head, and the chain has the stripe
+  Task<void> find();  // REQUIRES: this store is the head, and the chain has the stripe.
   BlockId upTo() const { return window_.upTo; }
   const std::vector<IdRange>& changed() const { return changed_; }
-  const Findings& skipped() const { return skipped_; }  // about all other ranges
+  const Findings& skipped() const { return skipped_; }
+  // The findings about all ranges that are not in changed().
   uint64_t skippedColdBlocks() const { return skippedColdBlocks_; }
 
   void noteBlock(BlockId block, const Holdings& holdings, std::optional<uint64_t> manifest);
@@ -27,10 +31,12 @@ class ChangedRanges {
  private:
   struct Listed {
     uint32_t coldBlocks = 0;
-    std::set<std::pair<NodeId, uint8_t>> wrong = {};  // members that had too much or too little
+    std::set<std::pair<NodeId, uint8_t>> wrong = {};
+    // The members, with their positions, that had too many or too few fragments.
   };
 
-  uint64_t chainStateOf(BlockId first) const;  // 0: not certain
+  uint64_t chainStateOf(BlockId first) const;
+  // Returns 0 if the state of the range is not certain.
   bool skip(BlockId first);
   FragmentRef refOf(const Holding& one) const {
     return {window_.above, id_.code, one.member.position};
@@ -42,8 +48,9 @@ class ChangedRanges {
   Setbacks& setbacks_;
   uint64_t epoch_ = 0;
   RangeDigests own_;
-  Holdings members_;                       // without fragments
-  std::vector<FragmentRanges> summaries_;  // of each; empty if some store has no digests
+  Holdings members_;  // These holdings have no fragments.
+  std::vector<FragmentRanges> summaries_;
+  // One for each member. Empty if some store has no digests.
   std::map<BlockId, Listed> listed_;
   std::vector<IdRange> changed_;
   Findings skipped_;

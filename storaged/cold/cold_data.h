@@ -1,5 +1,5 @@
 #pragma once
-// Cold blocks and fragments at one store, put together.
+// Wires together the classes for cold blocks and fragments at one store.
 //
 // Thread: the loop's. Owner: Server. Members refer only to those above them.
 

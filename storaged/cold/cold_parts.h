@@ -1,5 +1,5 @@
 #pragma once
-// What the head's classes in this folder work with. All of it outlives them.
+// The objects that the head's classes in this folder work with. All of them outlive those classes.
 
 #include "storaged/cold/chain_updater.h"
 
@@ -12,7 +12,8 @@ struct ColdParts {
   BadBlocks& bad;
   RepairPace& pace;
   UpdateLocks& fragmentLocks;
-  // Held by whoever changes a block's fragments, or whether it is cold. Taken before its own lock.
+  // A block's lock here is held while its fragments change, or it changes between cold and
+  // replicated. It is taken before the block's ordinary update lock.
   FragmentClient& client;
   StripeReader& reader;
   ChainUpdater& updater;

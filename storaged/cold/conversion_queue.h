@@ -18,7 +18,7 @@ class ConversionQueue {
 
   struct Conversion {
     BlockVersion expected;
-    ErasureCode code;  // none: to replicas
+    ErasureCode code;  // An empty code means conversion to replicas.
   };
   using Conversions = std::map<BlockId, Conversion>;
   struct Answer {
@@ -26,12 +26,13 @@ class ConversionQueue {
     Errno lastFailure = Errno::OK;
   };
   Task<Answer> replace(IdRange range, Conversions wanted);
-  // As NodeControl.convert. REQUIRES: they are in the range, of one chain.
-  void add(BlockId block, Conversion conversion);  // unless its lane is full
+  // Implements NodeControl.convert. REQUIRES: the blocks are in the range, which lies in one chain.
+  void add(BlockId block, Conversion conversion);  // Does nothing if the conversion's lane is full.
 
  private:
   struct Lane {
-    // Conversions that the same obstacle would stop. One that is stuck holds up no other.
+    // A lane groups the conversions that the same obstacle would stop. A lane that is stuck holds
+    // up no other.
     ChainId chain;
     ErasureCode from = {}, to = {};
     auto operator<=>(const Lane&) const = default;  // NOLINT(modernize-use-nullptr)
@@ -42,7 +43,7 @@ class ConversionQueue {
 
   const ColdParts parts_;
   BlockConverter& converter_;
-  std::map<Lane, Conversions> queued_;  // none is empty
+  std::map<Lane, Conversions> queued_;  // No lane in here is empty.
   std::map<Lane, Errno> failures_;
   Lane last_;
   bool isWorking_ = false;

@@ -14,7 +14,7 @@ struct FragmentRef {
   BlockId block;
   ErasureCode code;
   uint8_t position = 0;
-  uint64_t manifest = 0;  // its id
+  uint64_t manifest = 0;  // The manifest's id.
   bool operator==(const FragmentRef&) const = default;
 
   static FragmentRef of(const Manifest& manifest, uint8_t position) {
@@ -31,7 +31,8 @@ struct FragmentState {
   bool isBad = false;
   BlockId key = {};
 
-  bool isSealedInGenerationOf(uint64_t epoch) const {  // N6
+  bool isSealedInGenerationOf(uint64_t epoch) const {
+    // Returns whether the seal is from the same recovery generation (N6) as `epoch`.
     return sealedIn != 0 && leapOf(sealedIn, kVersionBits) == leapOf(epoch, kVersionBits);
   }
 };
@@ -44,7 +45,7 @@ struct FragmentRange {
   uint32_t coldBlocks = 0;
   bool operator==(const FragmentRange&) const = default;
 };
-using FragmentRanges = std::map<BlockId, FragmentRange>;  // by their first id
+using FragmentRanges = std::map<BlockId, FragmentRange>;  // Keyed by the first id of each range.
 
 struct FragmentSummary {
   FragmentRanges ranges;
@@ -72,7 +73,7 @@ inline void toWire(const FragmentRanges& ranges,
 
 struct FragmentPage {
   std::vector<FragmentState> fragments;
-  bool atEnd = false;  // otherwise there is at least one
+  bool atEnd = false;  // If false, the page has at least one fragment.
 };
 
 template <typename Reader> FragmentRef refFromWire(Reader r) {

@@ -1,10 +1,10 @@
 #pragma once
-// The calls of schema::Fragments, to any store including this one. They have connections of their
-// own, so that fragments do not hold up clients' writes.
+// Makes the calls of schema::Fragments, to any store including this one. They have connections of
+// their own, so that fragments do not hold up clients' writes.
 //
 // Thread: the loop's. Owner: ColdData.
-// Errors: the peer's, or AGAIN if it is offline or silent. A call that has ended or was cancelled
-// sends nothing any more.
+// Errors: those that the peer returns, or AGAIN if it is offline or silent. A call that has ended
+// or was cancelled sends nothing any more.
 
 #include "storaged/chain/peers.h"
 #include "storaged/cold/fragment_store.h"
@@ -20,14 +20,15 @@ class FragmentClient {
 
   struct To {
     NodeId node;
-    uint64_t epoch;  // of the chain, as the caller saw it when it decided on the call
+    uint64_t epoch;  // The chain's epoch, as the caller saw it when it decided on the call.
   };
   kj::Promise<Outcome<BlockPiece>> read(To to, FragmentRef ref, BlockSpan span);
-  // All of the span. Its sums are passed on unverified.
+  // Returns the whole span. Its checksums are passed on unverified.
   kj::Promise<Outcome<Manifest>> manifest(To to, FragmentRef ref);
   kj::Promise<Outcome<FragmentPage>> list(To to, FragmentRef above, BlockId upTo);
   kj::Promise<Outcome<FragmentSummary>> summary(To to, FragmentRef above, BlockId upTo);
-  // It returns NOT_SUP while that store has no digests, which its conversion makes (B11).
+  // Fails with NOT_SUP while that store has no digests, which its conversion to format 5 creates
+  // (B11).
   kj::Promise<Errno> confirm(To to, FragmentRef above, BlockId upTo, FragmentRanges ranges);
   kj::Promise<Errno> put(To to, FragmentLabel label, Bytes data,
                          FragmentRoom room = FragmentRoom::ANY);
@@ -35,12 +36,13 @@ class FragmentClient {
   kj::Promise<Errno> seal(To to, FragmentRef ref, bool sealed);
   kj::Promise<Errno> remove(To to, std::vector<FragmentRef> refs);
   kj::Promise<Errno> syncChain(To to, ChainId chain);
-  void suspect(BlockId block);  // to its head, in the background
+  void suspect(BlockId block);  // Reports the block to its chain's head, in the background.
 
   Task<void> untilQuiet(NodeId node, uint64_t ms);
-  // Until it has answered no call for that long; a full link is no fault. At most six times as long.
+  // Resolves when the node has answered no call for `ms`, but after six times that at most. Answers
+  // to other calls extend the wait, because a saturated link is no fault.
   bool wasLate(NodeId node) { return env_.clock.bootMs() < heard_[node].lateUntilMs; }
-  // It was found quiet a moment ago, and has not answered since.
+  // Returns whether the node was found quiet a moment ago, and has not answered since.
 
  private:
   using Service = schema::Fragments::Client;
@@ -63,6 +65,7 @@ class FragmentClient {
   BackgroundTasks tasks_{"a bad fragment was not reported"};
 };
 
-Task<Errno> firstFailure(kj::Vector<kj::Promise<Errno>> calls);  // when all have ended; or OK
+Task<Errno> firstFailure(kj::Vector<kj::Promise<Errno>> calls);
+// Waits for all calls to end, and returns the first error among them, or OK.
 
 }  // namespace dfs

@@ -1,8 +1,11 @@
 #pragma once
-// What a member remembers of its fragments, so that neither a start nor a head's pass reads all their records (Z7).
+// Remembers the results of checks on a member's fragments, so that neither a start nor a head's
+// pass reads all their records (Z7).
 //
-// It keeps, for each range of ids, that a head has found just these fragments to be right for its blocks in some state. That stays true
-// for ever, and counts only while both digests are as they were. So the file `fragment-memo` is a cache: it may be old, damaged or absent.
+// For each range of ids, the memo records that a head has found exactly these fragments correct for
+// a certain state of its blocks. Such a record stays true for ever, and counts only while the
+// digests of both the fragments and the blocks are unchanged. So the file `fragment-memo` is a
+// cache, which may be old, damaged or absent.
 //
 // Thread: the loop's. Owner: ColdData.
 
@@ -17,16 +20,19 @@ class FragmentMemo {
       : env_(env), store_(store), fragments_(fragments) {}
   KJ_DISALLOW_COPY(FragmentMemo);
 
-  Task<void> load();  // also the FragmentStore
-  Task<void> save();  // if it has changed; otherwise that happens after a while
+  Task<void> load();  // Also loads the FragmentStore.
+  Task<void> save();
+  // Saves the memo now if it has changed. Without this call it is saved after a while.
 
-  // These two as in schema::Fragments. REQUIRES: whole ranges of one chain.
+  // These two implement the methods of schema::Fragments.
+  // REQUIRES: the ids are whole ranges of one chain.
   Task<Outcome<FragmentSummary>> summary(FragmentRef above, BlockId upTo);
   Task<void> confirm(FragmentRef above, BlockId upTo, FragmentRanges ranges);
 
  private:
   Task<Outcome<FragmentSummary>> digestsOf(FragmentRef above, BlockId upTo);
-  Task<uint64_t> digestOf(ChainId number);  // of all its fragments; 0: none, or not known
+  Task<uint64_t> digestOf(ChainId number);
+  // Returns the digest of all fragments with that number, or 0 if there are none or it is unknown.
   Task<void> saveLater();
 
   Env& env_;

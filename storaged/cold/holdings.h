@@ -29,15 +29,16 @@ struct Holding {
 using Holdings = std::vector<Holding>;  // one for each member
 
 struct Findings {
-  // About any number of blocks.
-  Positions incomplete = {}, degraded = {};  // as in StripeReport
-  bool isInUse = false;                      // there is a cold block or a fragment
-  bool hasLeftovers = false;                 // fragments of another manifest than the block's
-  bool mayHaveOldSeals = false;              // at a stale target that has answered
-  bool mayLackManifests = false;             // that could yet be recovered
+  // Findings about any number of blocks.
+  Positions incomplete = {}, degraded = {};  // As in StripeReport.
+  bool isInUse = false;                      // There is a cold block or a fragment.
+  bool hasLeftovers = false;      // There are fragments of another manifest than the block's.
+  bool mayHaveOldSeals = false;   // A stale target that has answered may have outdated seals.
+  bool mayLackManifests = false;  // The chain may lack manifests that could yet be recovered.
   bool needsWork = false;
-  bool needsReading = false;  // for a copy, for a rebuild, or to learn what is lost
-  bool hasFailed = false;  // another try may get further, even if no member changes
+  bool needsReading = false;
+  // Fragments must be read for a copy, for a rebuild, or to learn what is lost.
+  bool hasFailed = false;  // Another try may get further, even if no member changes.
 
   static Findings unknown() {
     return {.incomplete = ~Positions(),
@@ -51,14 +52,15 @@ struct Findings {
 
 Findings assess(ErasureCode code, const Holdings& holdings, std::optional<uint64_t> manifest,
                 uint64_t epoch);
-// manifest: the id of the block's, if it is cold with this code.
+// `manifest` is the id of the block's manifest, if the block is cold with this code.
 
-Positions silentPositions(const Holdings& holdings);  // of which a member has not answered
+Positions silentPositions(const Holdings& holdings);
+// Returns the positions of which a member has not answered.
 
 struct StripeListing {
-  Holdings none;  // of a block without fragments
+  Holdings none;  // The holdings of a block without fragments.
   std::map<BlockId, Holdings> blocks;
-  BlockId upTo;  // how far it reaches
+  BlockId upTo;  // How far the listing reaches.
 
   const Holdings& of(BlockId block) const {
     return blocks.contains(block) ? blocks.at(block) : none;
@@ -67,7 +69,7 @@ struct StripeListing {
 
 Task<StripeListing> listStripe(FragmentClient& client, Stripe stripe, uint64_t epoch, IdRange range,
                                Setbacks& setbacks);
-// The first part of that range. The silent members are not asked, and those that fail join them.
-// Both references outlive the call.
+// Lists the first part of that range. The members in `setbacks.silent` are not asked, and those
+// that fail are added to it. Both references outlive the call.
 
 }  // namespace dfs

@@ -19,17 +19,18 @@ class StripeMonitor {
   StripeMonitor(const ColdParts& parts, AskFates askFates);
   KJ_DISALLOW_COPY(StripeMonitor);
 
-  StripeState& stateOf(StripeId id) { return stripes_[id].state; }  // stays valid
+  StripeState& stateOf(StripeId id) { return stripes_[id].state; }  // The reference stays valid.
   StripeReports reports();
-  std::optional<uint32_t> lostFrom(const Manifest& manifest);  // as in StripeState
+  std::optional<uint32_t> lostFrom(const Manifest& manifest);  // See StripeState::lostFrom().
 
   void suspect(BlockId block);
-  Task<Errno> reconcile(BlockId block);  // as StoreAdmin.reconcile; it is not cancelled
+  Task<Errno> reconcile(BlockId block);
+  // Implements StoreAdmin.reconcile. The call is not cancelled.
 
   using Freed = std::map<BlockId, std::optional<Manifest>>;
   kj::Promise<void> release(const Freed& freed);
-  // The leader has freed these, and they are erased here. Resolves when their fragments are, or
-  // after a short while.
+  // Deletes the fragments of blocks that the leader has freed, and that are already erased on this
+  // store. Resolves when the fragments are deleted, or after a short while.
 
  private:
   struct Entry {
@@ -55,7 +56,9 @@ class StripeMonitor {
   AskFates askFates_;
   std::map<StripeId, Entry> stripes_;
   Admission turns_;
-  Admission pacedTurns_;  // taken first, so that few have passed the pace when its time is up
+  Admission pacedTurns_;
+  // Taken before asking RepairPace, so that few blocks are under way when the repairs' share of the
+  // time ends.
   Signal due_;
   BackgroundTasks tasks_{"work on a stripe was interrupted"};
 };

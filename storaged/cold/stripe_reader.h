@@ -1,18 +1,19 @@
 #pragma once
-// Reads cold blocks from their fragments, and decodes around those that are late, missing or bad (Z5).
+// Reads cold blocks from their fragments, and decodes around those that are late, missing or bad
+// (Z5).
 //
-// Thread: the loop's. Owner: ColdData. It takes no lock of a block.
-// Errors: AGAIN, a store that did not answer may have what is needed; IO, fragments that match their
-// own checksums do not match the manifest.
+// Thread: the loop's. Owner: ColdData. It takes no block's lock.
+// Errors: AGAIN if a store that did not answer may have what is needed; IO if fragments that match
+// their own checksums do not match the manifest.
 
 #include "storaged/cold/fragment_client.h"
 
 namespace dfs {
 
 struct BlockBytes {
-  uint32_t offset = 0;  // in the block
+  uint32_t offset = 0;  // Within the block.
   kj::Array<kj::byte> data = {};
-  UnitSet lost = {};  // no store has them; zeros in `data`
+  UnitSet lost = {};  // The units that no store has. They are zeros in `data`.
 };
 
 class StripeReader {
@@ -21,7 +22,8 @@ class StripeReader {
   KJ_DISALLOW_COPY(StripeReader);
 
   Task<Outcome<BlockPiece>> read(Manifest manifest, BlockSpan span);
-  // As BlockStore::read. CORRUPT: a part is lost, unless the block has another manifest by now.
+  // Like BlockStore::read(). CORRUPT means that a part is lost, unless the block has another
+  // manifest by now.
   Task<Outcome<BlockBytes>> readUpTo(Manifest manifest, uint32_t length);
 
   uint64_t decodedBytes() const { return decodedBytes_; }
@@ -30,7 +32,7 @@ class StripeReader {
   struct Source;
   struct Gathered;
 
-  // The references live in the two calls above. Each span here is within a fragment.
+  // The reference arguments live in read() or readUpTo(). Each span here is within a fragment.
   Source sourceOf(Manifest manifest);
   Task<Outcome<BlockPiece>> readFragment(Source& source, uint8_t position, BlockSpan span);
   Task<Errno> assemble(Source& source, BlockSpan chunks, BlockBytes& into);

@@ -19,11 +19,11 @@ struct BlockLayout {
 kj::Promise<BlockLayout> layoutOf(BlockStore& store, BlockId block);
 BlockLayout layoutFromWire(BlockId block, uint32_t length,
                            capnp::List<schema::SharedUnits>::Reader sharing, Bytes allocated);
-// Leaves out what cannot be true of such a block.
+// Leaves out what cannot be true of a block with that id and length.
 void toWire(const std::vector<SharedUnits>& sharing, capnp::List<schema::SharedUnits>::Builder to);
 
 DataExtent nextPieceToCopy(const UnitSet& filled, const UnitSet& shared, uint32_t from,
                            uint32_t length);
-// As nextDataExtent. It leaves out the `shared` units too, unless that takes too many pieces.
+// Like nextDataExtent(), but also leaves out the `shared` units, unless that takes too many pieces.
 
 }  // namespace dfs

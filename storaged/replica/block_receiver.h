@@ -1,5 +1,5 @@
 #pragma once
-// What a member takes from its predecessor: updates, whole blocks, and the steps of a resync.
+// Receives what a member's predecessor sends: updates, whole blocks, and the steps of a resync.
 //
 // Thread: the loop's. Owner: Replication. Invariants:
 //   1. An update is applied only to the same version as at the predecessor, and copies the same
@@ -17,14 +17,14 @@ namespace dfs {
 
 struct InstallPiece {
   BlockId block;
-  StoredBlock state;  // committed, doubtful: unused
+  StoredBlock state;  // Its fields `committed` and `doubtful` are unused.
   uint32_t offset = 0;
-  uint32_t hole = 0;  // bytes of zeros between the previous piece and this one
+  uint32_t hole = 0;  // The bytes of zeros between the previous piece and this one.
   Bytes data;
   kj::Array<uint64_t> sums;
   bool last = false, background = false;
   BlockLayout layout;
-  kj::Own<void> kept;  // owns `data`
+  kj::Own<void> kept;  // Owns `data`.
 };
 
 class BlockReceiver final {
@@ -35,17 +35,20 @@ class BlockReceiver final {
 
   Task<ReplicaReply> apply(RequestContext sender, kj::Own<Payload> payload, BlockVersion version,
                            uint64_t baseEpoch);
-  // NO_BLOCK, STALE: send the whole block. Throws as WritePipeline::Update::commit.
+  // NO_BLOCK and STALE tell the predecessor to send the whole block. Throws like
+  // WritePipeline::Update::commit().
   Task<Outcome<UnitSet>> install(RequestContext sender, kj::Own<InstallPiece> piece);
-  // Returns the units that it has taken from other blocks here. Throws likewise.
+  // Returns the units that the block shares with other blocks on this store, which need not be
+  // sent. Throws like apply().
   Task<Errno> remove(RequestContext sender, kj::Array<BlockId> blocks);
-  // Those that a resync has found here and not at the predecessor.
+  // Erases the blocks that a resync has found here and not at the predecessor.
   Task<Errno> finishResync(RequestContext sender, ChainId chain);
-  // Everything was sent. Durable before OK (Y6).
+  // Ends a resync once the predecessor has sent everything. All of it is durable before this
+  // returns OK (Y6).
 
  private:
   struct Incoming : kj::Refcounted {
-    uint64_t epoch = 0;  // of the chain
+    uint64_t epoch = 0;  // The chain's epoch.
     uint64_t beganMs = 0;
     BlockVersion at;
     uint32_t next = 0;
@@ -70,7 +73,8 @@ class BlockReceiver final {
 
   std::map<BlockId, kj::Own<Incoming>> incoming_;
   std::map<BlockId, BlockVersion> received_;
-  // In the current epoch of the chains in which this member resyncs (invariant 2).
+  // The versions received in the current epoch of the chains in which this member resyncs
+  // (invariant 2).
   BackgroundTasks tasks_{"abandoned reservations are no longer released"};
 };
 

@@ -20,24 +20,31 @@ class HeadWriter final {
   KJ_DISALLOW_COPY(HeadWriter);
 
   kj::Promise<WriteAnswer> write(RequestContext sender, kj::Own<Payload> payload);
-  // REQUIRES: sums compared, fields within bounds, room in memory. Refusals: WRONG_EPOCH,
-  // NOT_LIVE, WRONG_CLUSTER, NO_SPACE: nothing is done; STALE: below the window; CORRUPT: its old
-  // bytes cannot be repaired yet; NO_BLOCK: lost and good bytes would have to share a unit (B5).
-  // AGAIN: the block may be cold (Z9). The answer may also name a WriteDetour.
-  // DISCONNECTED is thrown if the outcome is unknown: repeat it.
+  // REQUIRES: the checksums are verified, the fields are within bounds, and the payload has room in
+  // memory.
+  // Errors:
+  //   - WRONG_EPOCH, NOT_LIVE, WRONG_CLUSTER or NO_SPACE means that nothing was done.
+  //   - STALE means that the request is below its session's window.
+  //   - CORRUPT means that the block's old bytes cannot be repaired yet.
+  //   - NO_BLOCK means that lost and good bytes would have to share a unit (B5).
+  //   - AGAIN means that the block may be cold, with a manifest yet to be recovered (Z9).
+  // The answer may also name a WriteDetour. Throws DISCONNECTED if the outcome is unknown. The
+  // client must then repeat the write.
   Task<WriteAnswer> trim(RequestContext sender, BlockId block, BlockVersion expected,
                          uint32_t length);
-  // Cuts off an unreferenced tail (R7), as NodeControl.trim; RESTORE_REPLICAS and exceptions as in write().
+  // Implements NodeControl.trim, which cuts off an unreferenced tail (R7). The detour
+  // RESTORE_REPLICAS and exceptions are as in write().
 
  private:
   Task<void> recordOutcome(RequestId request, kj::Promise<WriteAnswer> answer);
   Task<WriteAnswer> answerRetry(RequestContext sender, RequestId request, BlockId block);
   Task<WriteAnswer> writeOnce(RequestContext sender, kj::Own<Payload> payload);
   Task<WriteAnswer> writeLocked(RequestContext sender, kj::Own<Payload> payload);
-  WriteAnswer checkReplicated(BlockId block);     // RESTORE_REPLICAS, AGAIN
-  bool canApplyExtended(const Payload& payload);  // one that is not plain
+  WriteAnswer checkReplicated(BlockId block);
+  // Answers RESTORE_REPLICAS if the block is cold, and AGAIN if it may be.
+  bool canApplyExtended(const Payload& payload);  // Applies to an update that is not a plain write.
   Task<Errno> repairAndApply(BlockWrite& write, const Payload& payload);
-  // The references live in writeLocked().
+  // The reference arguments live in writeLocked().
 
   const ReplicaParts parts_;
   SpaceReservations& reservations_;

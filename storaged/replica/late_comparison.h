@@ -1,11 +1,12 @@
 #pragma once
-// What a latecomer does before its replicas of a chain may be overwritten or deleted (C17): it
-// compares them with the chain's, and sets aside each that may have a write which the chain lacks.
-// If the chain has no version of a block at all, nothing competes with the replica here, and the
-// latecomer also hands it to the head.
+// A latecomer is a member that returns after its chain has resumed without it. Before its replicas
+// may be overwritten or deleted, this class compares them with the chain's, and sets aside each
+// that may have a write which the chain lacks (C17). If the chain has no version of a block at all,
+// nothing competes with the replica here, and the latecomer also hands it to the head.
 //
 // Thread: the loop's. Owner: Server. Invariants:
-//   1. At most one comparison runs for each chain. It erases a block only for want of space, once that is set aside.
+//   1. At most one comparison runs for each chain. It erases a block only for lack of space, and
+//      only once that block is set aside.
 //   2. A chain is reported as compared only when all that was set aside or handed over is durable.
 
 #include "common/async/background_tasks.h"
@@ -21,7 +22,7 @@ class LateComparison final {
  public:
   struct Sources {
     kj::Function<kj::Promise<Outcome<std::vector<BlockId>>>(std::vector<BlockId>)> notFreed;
-    // Those of the blocks that a file may still use. AGAIN.
+    // Returns those of the blocks that a file may still use. Errors: AGAIN.
     kj::Function<kj::Promise<Outcome<SetAsideBytes>>(Manifest)> readCold;
   };
 
@@ -32,11 +33,13 @@ class LateComparison final {
   struct Pass {
     ChainId chain;
     NodeId head;
-    uint64_t resumedIn = 0;  // as Latecomer::epoch
+    uint64_t resumedIn = 0;  // The epoch in which the chain resumed, as in Latecomer::epoch.
   };
 
   void viewChanged();
-  uint64_t pendingEpoch(ChainId chain) const;  // of the record that is yet to be answered; 0: none
+  uint64_t pendingEpoch(ChainId chain) const;
+  // Returns the epoch of this store's latecomer record if the comparison is still due, and
+  // otherwise 0.
   Task<void> run(ChainId chain);
   Task<Errno> compare(ChainId chain, uint64_t resumedIn);
   Task<Errno> comparePage(BlockPage ours, Pass pass);
@@ -48,7 +51,7 @@ class LateComparison final {
   SetAsideShelf& shelf_;
   Sources sources_;
   std::set<ChainId> running_;
-  FifoLock turn_;  // one chain at a time, which bounds the memory
+  FifoLock turn_;  // Compares one chain at a time, which bounds the memory.
   BackgroundTasks tasks_{"the comparison of a chain has stopped"};
 };
 

@@ -1,10 +1,10 @@
 #pragma once
-// What a member does before it serves a chain without having been resynced.
+// Prepares a member to serve a chain without having been resynced.
 //
-// It commits what it has. A torn block is copied from another online member whose replica is intact
-// and not older, or else accepted (B4). If all that served last have new boot ids, it first copies
-// from them what is newer there or missing here (C5): its disk may have been rolled back. Nothing
-// is deleted by that.
+// The member commits the updates that it has. A torn block is copied from another online member
+// whose replica is intact and not older, or else accepted as it is (B4). If all members that served
+// last have new boot ids, this member first copies from them what is newer there or missing here
+// (C5), because its disk may have been rolled back. That step deletes nothing.
 //
 // Thread: the loop's. Owner: Replication. Invariant: at most one recovery runs for each chain.
 
@@ -26,9 +26,10 @@ class OutageRecovery final {
   Task<Errno> takeNewer(ChainId chain, std::set<NodeId>* ahead);
   Task<Errno> takeNewerFrom(ChainId chain, NodeId other, bool acceptTorn, std::set<NodeId>* ahead);
   Task<Errno> takeNewerIn(IdRange range, NodeId other, bool acceptTorn, std::set<NodeId>* ahead);
-  // Both: CORRUPT: some blocks are torn or bad there, and were skipped.
+  // These two return CORRUPT if they have skipped blocks that are torn or bad at the other member.
   Task<Errno> takeBlock(BlockId block, BlockVersion at, NodeId from, bool acceptTorn);
-  bool newerThan(BlockId block, BlockVersion at);  // than what is here
+  bool newerThan(BlockId block, BlockVersion at);
+  // Returns whether `at` is newer than the version on this store.
   Task<Errno> recoverBlocks(ChainId chain);
   Task<Errno> recoverBlock(BlockId block);
 

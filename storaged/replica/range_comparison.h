@@ -1,6 +1,6 @@
 #pragma once
-// Finds where two members' blocks of a chain may differ, by the digests of ever smaller ranges of ids (C15). The work is in proportion to
-// the differences.
+// Finds where two members' blocks of a chain may differ, by the digests of ever smaller ranges of
+// ids (C15). The work is in proportion to the differences.
 //
 // Thread: the loop's. The store outlives the call.
 
@@ -15,6 +15,7 @@ using AskRangeDigests =
 
 Task<Outcome<std::vector<IdRange>>> differingRanges(BlockStore& store, ChainId chain,
                                                     AskRangeDigests askOther);
-// Ascending. The whole chain if either member has no digests; its errors are returned.
+// Returns the ranges in ascending order, or the whole chain if either member has no digests. The
+// errors of either member are passed on.
 
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// What the classes of this folder work with. All of it outlives them.
+// The objects that the classes of this folder work with. All of them outlive those classes.
 
 #include "storaged/chain/bad_blocks.h"
 #include "storaged/chain/update_locks.h"
@@ -18,7 +18,8 @@ struct ReplicaParts {
 };
 
 inline void markSynced(const ReplicaParts& parts, ChainId chain) {
-  // It has what another member has, and so whatever was synced of the updates that it has undone (B14).
+  // Notes that this member has all that another member has of the chain. That includes whatever was
+  // synced of the updates that this member has rolled back (B14).
   std::vector<BlockId> compared;
   for (const auto& entry : parts.store.rolledBack()) {
     if (entry.first.chain() == chain) compared.push_back(entry.first);
@@ -28,7 +29,8 @@ inline void markSynced(const ReplicaParts& parts, ChainId chain) {
 }
 
 inline bool awaitsManifest(const ViewKeeper& keeper, BlockStore& store, BlockId block) {
-  // Fragments may yet turn out to have a newer state of it than its chain (Z9).
+  // Returns whether fragments may yet turn out to have a newer state of the block than its chain,
+  // which has lost manifests (Z9).
   const auto* chain = keeper.view().chain(block.chain());
   auto lostAt = chain == nullptr ? 0 : manifestsLostAt(*chain);
   return lostAt != 0 && store.find(block).orDefault(StoredBlock()).at.epoch < lostAt;

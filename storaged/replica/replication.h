@@ -1,5 +1,5 @@
 #pragma once
-// Chain replication at one store, put together.
+// Wires together the classes for chain replication at one store.
 //
 // Thread: the loop's. Owner: Server. Members refer only to those above them, but the
 // pipeline owns the running writes of `head` (see head_writer.h).

@@ -1,12 +1,13 @@
 #pragma once
-// Disk space for updates, reserved along a chain (C8).
+// Reserves disk space for updates along a chain (C8).
 //
-// The head reserves at every member before it applies, so NO_SPACE is said before anything has
-// changed. The step is skipped while every member has lately reported headroom, in any chain: it
-// has kHeadroomBytes free, more than all heads can send before that report expires. A preallocation
-// takes space without sending bytes. So it always reserves, and leaves half of kHeadroomBytes alone
-// for as long as anybody may rely on such a report. Background updates also need a recent
-// reservation that kept the floor of H14.
+// The head reserves at every member before it applies an update, so NO_SPACE is returned before
+// anything has changed. The step is skipped while every member has lately reported headroom, in any
+// chain. Headroom means kHeadroomBytes of free space, more than all heads can send before that
+// report expires. A preallocation takes space without sending bytes. So it always reserves, and
+// leaves half of kHeadroomBytes alone for as long as anybody may rely on such a report. Background
+// updates skip the step only if a recent reservation has also shown that the members keep the free
+// space that background work must leave (H14).
 //
 // Thread: the loop's. Owner: Replication; outlives every Guard.
 // Invariant: a reservation ends with its chain's epoch at the latest.
@@ -37,7 +38,7 @@ class SpaceReservations {
   KJ_DISALLOW_COPY(SpaceReservations);
 
   Task<Outcome<kj::Own<Guard>>> reserve(uint64_t epoch, BlockUpdate shape);
-  // At the head. NO_SPACE, WRONG_EPOCH.
+  // Called at the head. Errors: NO_SPACE, WRONG_EPOCH.
   Task<ReplicaReply> reserveForPredecessor(RequestContext sender, BlockUpdate shape);
   kj::Own<Guard> adopt(BlockId block) { return kj::heap<Guard>(*this, block); }
   // Takes over what was reserved for the predecessor, if anything, once the update has arrived.
@@ -45,8 +46,9 @@ class SpaceReservations {
   void releaseOlderThan(uint64_t bootMs);
 
   bool hasHeadroom(ChainId chain, uint64_t epoch);
-  // This member and all after it in that epoch, as last reported.
-  void noteHeadroom(ChainId chain, uint64_t epoch, bool reported);  // by the successor
+  // Returns whether this member and all after it in that epoch have headroom, as last reported.
+  void noteHeadroom(ChainId chain, uint64_t epoch, bool reported);
+  // Records what the successor has reported.
 
  private:
   struct Reservation {
@@ -59,17 +61,20 @@ class SpaceReservations {
   void releaseAll(ChainId chain);
   bool mayGetWholeBlock(const BlockUpdate& shape);
   bool hasSpare(uint64_t bytes) const;
-  bool isAboveFloor(ChainId chain);  // this member, and lately all after it
-  bool promiseHeadroom();  // false: this member has none
+  bool isAboveFloor(ChainId chain);
+  // Returns whether this member is above the floor for background work, and all after it were
+  // lately.
+  bool promiseHeadroom();  // Returns false if this member has no headroom.
   std::vector<NodeId> successors(ChainId chain) const;
 
   const ReplicaParts parts_;
 
-  std::map<NodeId, uint64_t> headroomUntilMs_;  // of stores that come after this one in some chain
-  std::map<NodeId, uint64_t> aboveFloorUntilMs_;  // likewise
+  std::map<NodeId, uint64_t> headroomUntilMs_;
+  // For the stores that come after this one in some chain.
+  std::map<NodeId, uint64_t> aboveFloorUntilMs_;  // For the same stores.
   uint64_t promisedUntilMs_ = 0;
-  std::map<BlockId, Reservation> reserved_;  // and not applied yet
-  uint64_t preallocatingBytes_ = 0;          // their sum
+  std::map<BlockId, Reservation> reserved_;  // The reservations whose updates are not applied yet.
+  uint64_t preallocatingBytes_ = 0;          // The sum over `reserved_`.
 };
 
 }  // namespace dfs

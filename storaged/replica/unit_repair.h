@@ -22,12 +22,14 @@ class UnitRepair final : public BlockRepairer {
   KJ_DISALLOW_COPY(UnitRepair);
 
   kj::Promise<Repaired> repair(BlockId block) override { return rebuild(block); }
-  // Of the replica here. It is left as it is if that helps no unit, or would give one up too early.
+  // Repairs this store's replica. The replica is left as it is if no unit can be repaired, or if
+  // rewriting it would mark a unit as lost that may still be found.
   Task<Repaired> take(NodeId from, BlockId block, BlockVersion atLeast);
-  // Replaces the replica here by that node's, even a damaged one. STALE: it is older, or changes.
+  // Replaces this store's replica by that node's, even a damaged one. Fails with STALE if that
+  // replica is older or changes meanwhile.
 
  private:
-  struct Image;  // by reference: it lives in rebuild() or take()
+  struct Image;  // Passed by reference, and lives in rebuild() or take().
   Task<Repaired> rebuild(BlockId block);
   Task<FetchedPiece> pieceOf(NodeId node, BlockId block, uint32_t offset, uint32_t bytes);
   Task<Errno> load(Image& image, NodeId from);

@@ -10,7 +10,8 @@ namespace dfs {
 
 Task<Errno> installWhole(BlockStore& store, BlockId block, StoredBlock state, Bytes data,
                          UnitSet lost, BlockLayout layout);
-// Of a cold block only `state` counts. It is not synced. NO_SPACE.
+// For a cold block only `state` is used. The result is not synced.
+// Errors: NO_SPACE.
 // REQUIRES: the caller has the block's exclusive lock; store and data outlive the call.
 
 }  // namespace dfs

@@ -25,12 +25,14 @@ class WritePipeline {
   KJ_DISALLOW_COPY(WritePipeline);
 
   Task<void> awaitFencedWrites();
-  // Resolves when the updates that are pending now for ended sessions are over (C3). Later ones are
-  // pending at their head, or are trims and conversions, which keep the last writer's request.
+  // Resolves when the updates that are pending now for ended sessions are over (C3). Updates of
+  // such sessions that arrive later are either pending at their head, or are trims and conversions,
+  // which keep the last writer's request.
   RequestWindows& requests() { return requests_; }
 
   size_t pendingCount() const { return pending_.size(); }
-  bool isBlocked() const { return blocked_ != 0; }  // an update waits for a read-only chain (C13)
+  bool isBlocked() const { return blocked_ != 0; }
+  // Returns whether an update waits for a read-only chain (C13).
   uint64_t committedCount() const { return committed_; }
   uint64_t wholeBlockCount() const { return wholeBlocks_; }
 
@@ -43,40 +45,45 @@ class WritePipeline {
 
   struct Pending {
     SessionId session;
-    uint64_t number;  // in order of arrival
+    uint64_t number;  // Rises in order of arrival.
   };
   std::map<BlockId, Pending> pending_;
   uint64_t arrivals_ = 0;
   Signal pendingChanged_;
   size_t blocked_ = 0;
   uint64_t committed_ = 0, wholeBlocks_ = 0;
-  RequestWindows requests_;  // last: it owns running updates
+  RequestWindows requests_;  // Declared last, because it owns running updates.
 };
 
 class WritePipeline::Update {
-  // One uncommitted update. REQUIRES: its owner holds the block's exclusive lock for as long as it
-  // lives, and it outlives the promises that it returns.
+  // One uncommitted update.
+  // REQUIRES: its owner holds the block's exclusive lock for as long as the Update lives, and the
+  // Update outlives the promises that it returns.
  public:
   Update(WritePipeline& pipeline, kj::Own<Payload> payload, BlockVersion version,
          uint64_t baseEpoch);
-  // `version` is the block's after the update; baseEpoch is the epoch of the version before.
+  // `version` is the block's version after the update. `baseEpoch` is the epoch of the version
+  // before.
   Update(WritePipeline& pipeline, BlockId block, const StoredBlock& state);
-  // One that is in the store without a payload. It is forwarded as the whole block.
+  // For an update that is in the store without a payload. It is forwarded as the whole block.
   ~Update() noexcept(false);
   KJ_DISALLOW_COPY(Update);
 
   void forwardEarly();
-  // Before apply(): overlaps the two, unless this member might still refuse the update.
+  // Call this before apply(), to forward the update while it is applied. Does nothing if this
+  // member might still refuse the update.
   kj::Promise<Errno> apply(BlockWrite write, kj::Own<SpaceReservations::Guard> reservation);
-  // As BlockStore::apply. The reservation ends with it.
-  void forwardWholeBlock() { isWholeBlock_ = true; }  // the payload does not say all that was done
+  // Like BlockStore::apply(). The reservation ends with the call.
+  void forwardWholeBlock() { isWholeBlock_ = true; }
+  // Call this if the payload does not describe all that was done to the block.
 
   Task<void> commit();
-  // Forwards it, waits for the successor, and commits it. Throws DISCONNECTED if this member leaves
-  // the chain first: the block stays uncommitted, and the client must retry.
+  // Forwards the update, waits for the successor, and commits it. Throws DISCONNECTED if this
+  // member leaves the chain first. The block then stays uncommitted, and the client must retry.
   Task<bool> commitAndSync(uint64_t epoch);
-  // Also syncs meanwhile, if the payload asks for it. True: it is durable here and at all later
-  // members of that epoch. REQUIRES: it has a payload.
+  // Like commit(), and also syncs meanwhile if the payload asks for it. Returns true if the update
+  // is durable here and at all later members of that epoch.
+  // REQUIRES: the update has a payload.
 
  private:
   struct EarlySend {
@@ -94,10 +101,10 @@ class WritePipeline::Update {
   const uint64_t baseEpoch_ = 0;
   kj::Own<Payload> payload_;
   bool isWholeBlock_ = false;
-  bool isSyncedAfter_ = false;  // as the successor has answered
-  kj::Maybe<EarlySend> early_;  // last: its coroutine uses the other fields
+  bool isSyncedAfter_ = false;  // The successor has answered that all later members have synced.
+  kj::Maybe<EarlySend> early_;  // Declared last, because its coroutine uses the other fields.
 };
 
-kj::Exception updateOutcomeUnknown(BlockId block);  // DISCONNECTED
+kj::Exception updateOutcomeUnknown(BlockId block);  // The exception's type is DISCONNECTED.
 
 }  // namespace dfs

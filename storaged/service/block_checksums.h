@@ -1,6 +1,7 @@
 #pragma once
-// StorageDaemon.checksums: from the index or a cold block's manifest. Data is read only where a range ends inside a unit or chunk,
-// whose checksum would cover bytes that the caller may have no right to.
+// Answers StorageDaemon.checksums from the index or a cold block's manifest. Data is read only
+// where a range ends inside a unit or chunk, whose checksum would cover bytes that the caller may
+// have no right to.
 //
 // Thread: the loop's; it runs under Calls.
 

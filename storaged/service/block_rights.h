@@ -1,10 +1,12 @@
 #pragma once
-// What sessions of restricted machines may do with blocks, as the leader says (A15).
+// Asks the leader what sessions of restricted machines may do with blocks, and caches the answers
+// (A15).
 //
 // Thread: the loop's. Owner: Server; outlives the calls that wait here.
 // Invariants:
 //   1. An answer counts for kBlockRightMs from when the question was sent.
-//   2. Nothing is refused from the cache: only by a question sent after the call came.
+//   2. No call is refused from the cache. A refusal needs a question that was sent after the call
+//      came.
 //   3. A session has one question in flight. Calls that come meanwhile share the next.
 
 #include "common/async/background_tasks.h"
@@ -33,7 +35,7 @@ class BlockRights final {
   };
   struct Need {
     BlockId block;
-    uint64_t readBytes = 0;  // from the start of the block
+    uint64_t readBytes = 0;  // Counted from the start of the block.
     bool writes = false;
   };
   using Registry = kj::Function<kj::Maybe<schema::Registry::Client>()>;
@@ -42,8 +44,9 @@ class BlockRights final {
   KJ_DISALLOW_COPY(BlockRights);
 
   kj::Promise<Errno> require(Asker asker, std::vector<Need> needs);
-  // ACCESS: one of them is not met. NOT_LIVE: that machine has no such session. AGAIN: no leader
-  // answers, or too many calls of that machine wait. INVAL: none, or over kBlocksPerQuestionMax.
+  // Errors: ACCESS if one of the needs is not met; NOT_LIVE if that machine has no such session;
+  // AGAIN if no leader answers, or too many calls of that machine wait; INVAL if there are no
+  // needs, or more than kBlocksPerQuestionMax.
 
  private:
   struct Right {
@@ -69,7 +72,7 @@ class BlockRights final {
   Env& env_;
   Registry registry_;
   std::map<std::pair<Asker, BlockId>, Right> cache_;
-  std::map<Asker, std::deque<Waiter>> queues_;  // of those with a question in flight
+  std::map<Asker, std::deque<Waiter>> queues_;  // Only for the askers with a question in flight.
   std::map<MachineId, size_t> waiting_;
   BackgroundTasks tasks_{"asking for the rights of a restricted client failed"};
 };

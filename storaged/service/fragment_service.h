@@ -1,5 +1,6 @@
 #pragma once
-// Fragments: what the members of a chain ask of those of its stripes, and these of its head.
+// Serves schema::Fragments: the calls from a chain's members to the members of its stripes, and
+// from those to the chain's head.
 //
 // Thread: the loop's. Owner: its connection. An upload's memory goes with its capability.
 

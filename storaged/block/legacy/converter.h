@@ -1,6 +1,6 @@
 #pragma once
-// Converts a store to format 5 while it serves, one record after the other, in at most half of the time (B11). A restart goes on where the
-// last checkpoint was.
+// Converts a store to format 5 while it serves, one record after the other, in at most half of the
+// time (B11). After a restart it continues from the last checkpoint.
 //
 // Thread: the loop's. Owner: DiskBlockStore.
 
@@ -21,7 +21,7 @@ class Converter {
   bool goesOn() const { return !checkpointer_.isClosing() && !parts_.health.failed(); }
   Task<void> awaitRoom();
   Task<void> begin();
-  Task<bool> convertNext();  // false: there is none
+  Task<bool> convertNext();  // Returns false if nothing is left to convert.
 
   StoreParts& parts_;
   Checkpointer& checkpointer_;

@@ -1,6 +1,6 @@
 #pragma once
-// Replays the intent logs of formats 1 to 3. These wrote over old bytes at once, so a crash may have torn a unit: its block becomes
-// doubtful (B4).
+// Replays the intent logs of formats 1 to 3. These formats overwrote old bytes at once, so a crash
+// may have torn a unit. The block of such a unit becomes doubtful (B4).
 //
 // Thread: the loop's.
 
@@ -15,6 +15,7 @@ inline LogKey legacyLogKey(uint64_t log) {
 
 Task<uint64_t> replayLegacyLogs(StoreParts& parts, kj::ArrayPtr<const LogFile> logs,
                                 uint64_t sequence);
-// Applies what follows `sequence` to index and segments, and returns the last sequence. The arguments outlive the call.
+// Applies the intents after `sequence` to the index and the segments, and returns the last sequence
+// number. The arguments outlive the call.
 
 }  // namespace dfs::block

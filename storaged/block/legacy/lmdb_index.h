@@ -1,12 +1,14 @@
 #pragma once
 // The index as formats up to 4 keep it, in LMDB, and its move into the tree (B11).
 //
-// During the conversion LMDB no longer changes. All writes go to the tree, and a key that the tree lacks is looked up in LMDB unless it is
-// at or below the conversion's position, or in kErasedTable.
+// During the conversion LMDB does not change. All writes go to the tree. A key that the tree lacks
+// is looked up in LMDB, unless it is at or below the conversion's position, or in kErasedTable.
 //
-// The tables of free slots and range digests are always the tree's. In format 4 it is never committed, so they are in memory.
+// The tables of free slots and range digests are always in the tree. In format 4 the tree is never
+// committed, so they exist only in memory.
 //
-// Thread: the loop's. Owner: IndexKv, until the commit that follows endConversion(). The tree outlives it.
+// Thread: the loop's. Owner: IndexKv, until the commit that follows endConversion(). The tree
+// outlives this object.
 
 #include "storaged/block/format.h"
 
@@ -26,27 +28,30 @@ class LmdbIndex {
   };
 
   static bool isBeingConvertedInto(Kv& tree);
-  LmdbIndex(kj::Own<Kv> lmdb, Kv& tree);  // throws with a sentence
+  LmdbIndex(kj::Own<Kv> lmdb, Kv& tree);  // Throws with a message for the administrator.
   KJ_DISALLOW_COPY(LmdbIndex);
 
   IndexStage stage() const { return stage_; }
 
   Kv& writable(KvTable table);
-  // As in Kv, over both.
+  // As in Kv, over both LMDB and the tree.
   kj::Maybe<Bytes> get(KvTable table, Bytes key);
   kj::Own<KvCursor> from(KvTable table, Bytes key);
   bool erase(KvTable table, Bytes key);
   std::optional<std::pair<std::string, std::string>> erasedRunsFrom(KvTable table, Bytes key) const;
-  // The range of kErasedTable in which a lookup of this key begins, if it needs that table.
+  // Returns the range of kErasedTable in which a lookup of this key begins, if the lookup needs
+  // that table.
 
   void beginConversion();
   std::optional<Key> nextToConvert();
-  void convert(const Key& key);  // that one: its current value moves to the tree
+  void convert(const Key& key);
+  // Moves the current value of the key that nextToConvert() has returned to the tree.
   void endConversion();
 
  private:
   class MergedCursor;
-  std::optional<std::string> endOfErasedRun(const std::string& key);  // both with their table
+  std::optional<std::string> endOfErasedRun(const std::string& key);
+  // Both the key and the result are prefixed with their table.
   bool eraseFromLmdb(KvTable table, Bytes key);
   bool mayBeInLmdb(KvTable table, Bytes key);
   void savePosition();
@@ -54,7 +59,7 @@ class LmdbIndex {
   kj::Own<Kv> lmdb_;
   Kv& tree_;
   IndexStage stage_ = IndexStage::LMDB;
-  Key converted_{kRecordTable, {}};  // the conversion's position
+  Key converted_{kRecordTable, {}};  // The conversion's position.
 };
 
 }  // namespace dfs::block

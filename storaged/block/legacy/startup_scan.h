@@ -1,5 +1,6 @@
 #pragma once
-// What a store of format 4 or older has to find out after each start, while it serves: both read the whole index.
+// The scans that a store of format 4 or older runs after each start, while it serves. Both read the
+// whole index.
 //
 // Thread: the loop's. The parts outlive the calls.
 
@@ -8,6 +9,7 @@
 namespace dfs::block {
 
 Task<void> findFreeSlots(StoreParts& parts);
-Task<void> countUsage(StoreParts& parts);  // if an older release has run
+Task<void> countUsage(StoreParts& parts);
+// Has work only if an older release has run on this store.
 
 }  // namespace dfs::block

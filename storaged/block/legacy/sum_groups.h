@@ -1,5 +1,6 @@
 #pragma once
-// The checksums of units as formats up to 4 keep them: in the index, in groups. A group that is damaged has kUnknownSum for each unit.
+// The checksums of units as formats up to 4 keep them: in the index, in groups. A group that is
+// damaged has kUnknownSum for each unit.
 //
 // Thread: the loop's. Owner: BlockIndex.
 
@@ -12,11 +13,14 @@ class SumGroups {
   explicit SumGroups(Kv& kv) : kv_(kv) {}
   KJ_DISALLOW_COPY(SumGroups);
 
-  std::vector<uint64_t> get(BlockId block, const UnitSet& units) const;  // ascending
+  std::vector<uint64_t> get(BlockId block, const UnitSet& units) const;
+  // In ascending order of units.
   BlockSums load(BlockId block, const BlockRecord& record, UnitSet units) const;
-  // Only those of these units. One that is missing although the record says that there is data becomes kUnknownSum.
+  // Loads only the checksums of these units. A checksum that is missing although the record says
+  // that the unit has data becomes kUnknownSum.
   void change(BlockId block, const UnitSet& cleared, const UnitSet& changed,
-              const std::vector<uint64_t>& sums);  // as in Intent
+              const std::vector<uint64_t>& sums);
+  // The parameters are like the fields of Intent.
 
  private:
   Group group(BlockId block, uint32_t number) const;
