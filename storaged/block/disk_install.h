@@ -1,6 +1,6 @@
 #pragma once
-// A whole block that arrives in pieces. They go to free places, and one intent switches the block to them; a crash before that leaves
-// places that nothing refers to.
+// Installs a whole block that arrives in pieces. The pieces go to free places, and one intent
+// switches the block to them. A crash before that intent leaves places that nothing refers to.
 //
 // Thread: the loop's. Owner: the caller of BlockStore::install; the store outlives it.
 
@@ -25,7 +25,9 @@ class DiskInstall final : public BlockInstall {
  private:
   Task<UnitSet> shareAll(std::vector<SharedUnits> offers);
   Task<UnitSet> borrow(BlockId source, Layout places, const NewUnits* equalTo);
-  // Shares those that are intact, and equal to these units if any are given. Returns the bad ones. REQUIRES: `source` is locked.
+  // Shares those of the source's units in `places` that are intact and, if `equalTo` is given,
+  // equal to its units. Returns the bad units.
+  // REQUIRES: `source` is locked.
   Task<void> borrowRepaired(Layout oldPlaces, const NewUnits& equalTo);
   Task<Errno> writeUnits(NewUnits units);
   Task<Errno> store(NewUnits units, UnitSet wanted);
@@ -38,8 +40,8 @@ class DiskInstall final : public BlockInstall {
   BlockLocks& locks_;
   UnitAllocator::Claim claim_;
   const uint64_t loanBytes_;
-  Intent intent_;  // with a sum for each unit
-  Layout badShared_;  // places of the replaced block whose units are stored anew
+  Intent intent_;     // Has a checksum for each unit.
+  Layout badShared_;  // The replaced block's bad shared places, whose units are stored anew.
   size_t unitsStored_ = 0;
   uint32_t nextOffset_ = 0;
 };
