@@ -9,7 +9,7 @@
 namespace dfs {
 
 struct Tolerance {
-  uint8_t disks = 0, hosts = 0, zones = 0;  // that may be lost
+  uint8_t disks = 0, hosts = 0, zones = 0;  // How many of each may be lost.
   bool hasZones = false;
 
   explicit Tolerance(const PolicyOutlook& of)
@@ -17,18 +17,21 @@ struct Tolerance {
         hosts(of.hostFailures),
         zones(of.zoneFailures),
         hasZones(of.hasZones) {}
-  Tolerance(const PolicyOutlook& replicas, const ColdOutlook& cold);  // of unchanged data
+  Tolerance(const PolicyOutlook& replicas, const ColdOutlook& cold);
+  // The tolerance of data that has stayed unchanged, and so is cold if a rule applies.
+
   bool isBelow(Tolerance other) const {
     return disks < other.disks || hosts < other.hosts || zones < other.zones;
   }
-  std::string text() const;  // "the loss of 2 disks or 1 machine"
+  std::string text() const;  // For example "the loss of 2 disks or 1 machine".
 };
 
-// Whole lines; none without a rule or cold data.
+// These two return whole lines, or nothing if there is neither a cold rule nor cold data:
 std::string coldOutlookText(const PolicyPlan& plan);
 std::string coldProgressText(const DirectoryPolicy& found);
 
-std::string coldFigures(const DirectoryPolicy& found);  // in a few words; likewise
+std::string coldFigures(const DirectoryPolicy& found);
+// Returns the progress in a few words, or nothing if there is neither a cold rule nor cold data.
 
 void addColdOutlook(const PolicyPlan& plan, JsonObject& record);
 void addColdProgress(const DirectoryPolicy& found, JsonObject& record);

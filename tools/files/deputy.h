@@ -1,14 +1,17 @@
 #pragma once
-// A deputy runs one verb for a user to whom the cluster's Unix sockets are closed. A mount of root's
-// starts it (fuse-client/mount/deputies.h). It sends two pipes, its output and its errors, reads an errand
-// up to the end of the stream, and answers with one byte, the exit code.
+// A deputy is a helper process that runs one subcommand for a user who cannot open the cluster's
+// Unix sockets. A mount of root's starts it (fuse-client/mount/deputies.h). The helper sends the
+// user two pipes, for its output and its errors. It then reads a request (errand.h) up to the end
+// of the stream, and answers with one byte, the exit code.
 //
-// Thread: main's, before it has a loop. Owner: the process, whose identity serveAsDeputy() changes.
+// Thread: main's, before it has an event loop.
+// Owner: the process, whose identity serveAsDeputy() changes.
 // Invariants:
-//   1. Who the user is, the kernel says; which tree it is and whether it may change, the mount.
-//   2. It takes no descriptor from the user, who can neither signal nor trace it.
-//   3. It ends when the user or the mount goes away.
-//   4. It has given up root for good before it reads the first byte from the user.
+//   1. The kernel says who the user is. The mount says which tree is served, and whether it may
+//      change.
+//   2. The helper takes no descriptor from the user, who can neither signal nor trace it.
+//   3. The helper ends when the user or the mount goes away.
+//   4. The helper has given up root for good before it reads the first byte from the user.
 
 #include "tools/files/errand.h"
 
@@ -16,8 +19,9 @@ namespace dfs {
 
 int askDeputy(uint64_t device, FileStep step, const FileOptions& options,
               std::vector<Operand> operands);
-// Of the mount with that number. Prints what it says, and returns its exit code.
+// Runs `step` in a helper process of the mount with that device number. Prints the helper's output,
+// and returns its exit code.
 
-int serveAsDeputy(uint64_t device, uint64_t rootInode);  // the connection is standard input
+int serveAsDeputy(uint64_t device, uint64_t rootInode);  // The connection is standard input.
 
 }  // namespace dfs

@@ -7,6 +7,7 @@
 
 namespace dfs {
 
-std::string changeLine(const PathChange& change, bool nulTerminated = false);  // with its end
+std::string changeLine(const PathChange& change, bool nulTerminated = false);
+// The result includes the final newline or NUL.
 
 }  // namespace dfs

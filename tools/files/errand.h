@@ -1,8 +1,9 @@
 #pragma once
-// What a user asks of a deputy (deputy.h), and its form on the socket: fields that end in NUL.
+// The request that a user sends to a helper process (deputy.h), and its encoding on the socket, as
+// fields that end in NUL.
 //
 // Thread: any; values only.
-// Invariant: a decoded errand names no address and no file of this machine.
+// Invariant: a decoded request names no address and no file of this machine.
 
 #include "tools/files/files.h"
 
@@ -11,16 +12,16 @@ namespace dfs {
 struct Errand {
   FileStep step = nullptr;
   FileOptions options;
-  std::vector<Operand> operands;  // from the mount's root
+  std::vector<Operand> operands;  // Their paths start at the mount's root.
   uint32_t umask = 0;
-  std::string zone;  // as TZ; empty: the mount's
-  uint16_t columns = 0;  // of the user's terminal; 0: no progress is shown
+  std::string zone;      // The user's time zone, as in TZ. If empty, the mount's is used.
+  uint16_t columns = 0;  // The width of the user's terminal. Zero means that no progress is shown.
 
   bool changes() const;
 };
 
-bool isErrand(FileStep step);                   // whether a deputy does that
-std::string encodeErrand(Errand errand);        // REQUIRES: isErrand()
-Errand decodeErrand(const std::string& bytes);  // throws (usage) unless it is a whole one
+bool isErrand(FileStep step);             // Returns true if a helper process can run this step.
+std::string encodeErrand(Errand errand);  // REQUIRES: isErrand(errand.step).
+Errand decodeErrand(const std::string& bytes);  // Throws (usage) unless `bytes` is a whole request.
 
 }  // namespace dfs

@@ -1,8 +1,9 @@
 #pragma once
-// The verbs on files and on their past, each for one operand. dfs(1) says what each does.
+// The subcommands on files and on their history. Each function handles one operand, and dfs(1) says
+// what it does.
 //
 // Thread: the loop's. The job and the options outlive the promise.
-// Errors: told to the job, or thrown as failCommand() does.
+// Errors: reported to the job, or thrown as failCommand() does.
 
 #include "common/base/cold_rule.h"
 #include "common/base/storage_policy.h"
@@ -11,10 +12,10 @@
 namespace dfs {
 
 struct FileOptions {
-  // A verb looks at those that it offers.
+  // Each subcommand reads only the options that it offers.
   bool json = false, quiet = false, verbose = false;
   bool recursive = false, all = false;
-  std::string at;  // a name in `.snap`; empty: the present, and for restore the trash
+  std::string at;  // A name in `.snap`. Empty means the present state, or for restore the trash.
 
   bool longForm = false, human = false, itself = false, byTime = false, bySize = false;  // ls
   bool force = false, emptyDirectories = false;                                          // rm
@@ -22,7 +23,7 @@ struct FileOptions {
   bool parents = false;                                                                  // mkdir
   std::optional<uint32_t> mode;
 
-  std::string since;  // watch: a cursor
+  std::string since;  // watch: the cursor to continue from.
   bool once = false, cursors = false;
 
   std::optional<Operand> target;  // mv, cp, restore
@@ -32,24 +33,31 @@ struct FileOptions {
   std::optional<uint32_t> days, minAgeSec;
   bool enforce = false, unenforce = false;
 
-  std::optional<uint64_t> bytesMax, inodesMax;  // quota; 0: no limit
-  bool each = false;                            // of each subdirectory
+  std::optional<uint64_t> bytesMax, inodesMax;  // quota: zero means no limit.
+  bool each = false;                            // quota: the limits apply to each subdirectory.
   bool exactBytes = false;                      // du
   bool byUser = false, ofHistory = false;
   uint32_t depth = 0;
-  std::string snapshot;       // its name
-  std::string otherSnapshot;  // snapshot diff: the second one
+  std::string snapshot;       // The snapshot's name.
+  std::string otherSnapshot;  // snapshot diff: the name of the second snapshot.
   bool nulTerminated = false;
-  bool dryRun = false;                     // snapshot restore; keep: only refuses a shorter rule
-  std::optional<uint32_t> everySec, keep;  // schedule; keep 0 ends it, or without everySec all
-  std::optional<uint32_t> owner;           // schedule: root sets it in this user's name
+  bool dryRun = false;
+  // snapshot restore: previews the changes. keep: changes nothing, and only refuses a rule that
+  // would keep less.
 
-  std::optional<uint8_t> replicas;  // policy; 0: the cluster's count
+  std::optional<uint32_t> everySec, keep;
+  // schedule: a `keep` of zero ends the schedule with that interval, or without `everySec` all
+  // schedules.
+
+  std::optional<uint32_t> owner;  // schedule: root sets it in this user's name.
+
+  std::optional<uint8_t> replicas;  // policy: zero means the cluster's replica count.
   std::optional<StorageClass> storageClass;
   ColdOptions cold;
   std::optional<uint64_t> roundBytes, timeoutSec;
   void (*confirm)(const std::string& question) = nullptr;
-  // Blocks, and throws unless the answer is yes. Null: there is no terminal, as for any deputy.
+  // Asks the user, blocks, and throws unless the answer is yes. It is null if there is no terminal,
+  // as in any helper process.
 
   bool setsRule() const { return inherit || days || minAgeSec || enforce || unenforce; }
 };
@@ -83,8 +91,8 @@ Task<void> listPolicies(Job& job, const FileOptions& options, Operand operand);
 Task<void> removePolicy(Job& job, const FileOptions& options, Operand operand);
 Task<void> applyPolicies(Job& job, const FileOptions& options, Operand operand);
 Task<void> awaitPolicies(Job& job, const FileOptions& options, Operand operand);
-inline constexpr const char* kApplySession =
-    "dfs policy apply";  // how its name in the status begins
+inline constexpr const char* kApplySession = "dfs policy apply";
+// The start of the name that this command's session has in the cluster's status.
 
 Task<void> takeSnapshot(Job& job, const FileOptions& options, Operand operand);
 Task<void> listSnapshots(Job& job, const FileOptions& options, Operand operand);

@@ -1,9 +1,9 @@
 #pragma once
-// One run of a verb on files: its session, its output, and what has failed so far.
+// One run of a subcommand on files: its session, its output, and what has failed so far.
 //
-// Thread: main's, which also runs the loop. Owner: the command; it outlives every promise of it.
-// Invariant: what is wrong with one operand is said and the next is tried; what is wrong with the
-// cluster or the output ends the run.
+// Thread: main's, which also runs the loop. Owner: the command. The job outlives its promises.
+// Invariant: an error with one operand is printed, and the next operand is tried. An error of the
+// cluster or of the output ends the run.
 
 #include "fuse-client/paths/recursive.h"
 #include "tools/files/report.h"
@@ -14,10 +14,10 @@
 namespace dfs {
 
 struct Operand {
-  std::string given;  // as it was typed
-  std::string path;   // in the job's tree
+  std::string given;  // As the user typed it.
+  std::string path;   // The path in the job's tree.
 
-  Operand below(const std::string& inner) const;  // inner: "" or "/a/b"
+  Operand below(const std::string& inner) const;  // `inner` is "" or like "/a/b".
 };
 
 class Job {
@@ -35,24 +35,43 @@ class Job {
     return remote_.findAt(operand.path, at, last, operand.given);
   }
   Task<HeldInode> findDirectory(Operand operand, uint32_t want = 0);
-  // One of the present. Throws unless the user has the permissions `want` on it.
-  Task<Operand> nameOfParent(Operand place, InodeId parent);  // of that directory, for a person
+  // Finds a directory outside history and snapshots. Throws unless the user has the permissions
+  // `want` on it.
+
+  Task<Operand> nameOfParent(Operand place, InodeId parent);
+  // Returns a name for `parent`, the parent of the directory `place`, to show to a person.
+
   bool claim(const std::string& target) { return targets_.insert(target).second; }
-  // False: an earlier operand went there.
+  // Returns false if an earlier operand has claimed the same target.
 
   using Step = kj::Function<kj::Promise<void>(const Operand&)>;
-  Task<void> each(Step step, bool json);        // for all operands in order; json: ends records()
-  Task<void> tolerate(kj::Promise<void> part);  // of a step, which goes on if this fails
-  Task<void> print(std::string text);
-  // To standard output, by a thread: a pager may take longer than a session may be silent.
-  Task<void> report(bool json, const JsonObject& record, const std::string& line);  // prints either
-  const char* paragraph() const { return printed_ ? "\n" : ""; }  // what begins one
+  Task<void> each(Step step, bool json);
+  // Runs `step` for all operands in order. With `json`, it then ends the list of records().
 
-  void endsAsPlan() { isPlanOnly_ = true; }  // each() then says that nothing was changed
-  void endsWithoutList() { hasList_ = false; }  // its JSON is not that of records()
+  Task<void> tolerate(kj::Promise<void> part);
+  // Runs a part of a step. If the part fails, that is reported and the step goes on.
+
+  Task<void> print(std::string text);
+  // Writes to standard output on another thread, because a pager may block for longer than the
+  // session timeout.
+
+  Task<void> report(bool json, const JsonObject& record, const std::string& line);
+  // Prints `record` if `json` is set, and otherwise `line`.
+
+  const char* paragraph() const { return printed_ ? "\n" : ""; }
+  // Returns the blank line that precedes each paragraph but the first.
+
+  void endsAsPlan() { isPlanOnly_ = true; }
+  // Makes each() say at its end that nothing was changed.
+
+  void endsWithoutList() { hasList_ = false; }
+  // For a subcommand whose JSON is not the list of records().
+
   void succeeded() { succeeded_ = true; }
   void failed(int exitCode, const std::string& sentence);
-  int exitCode() const;  // partial if something went well too, else that of the first failure
+  int exitCode() const;
+  // Returns kExitPartial if there were both failures and successes, and otherwise the code of the
+  // first failure, if any.
 
  private:
   Remote& remote_;
@@ -68,16 +87,22 @@ class Job {
 };
 
 class Tally final : public TreeObserver {
-  // Tells the job how work on one tree goes. `word`: said with each entry that is done; null: nothing.
+  // Reports to the job how the work on one tree goes. `word` is printed with each finished entry,
+  // unless it is null.
  public:
   Tally(Job& job, Operand top, const char* word)
       : job_(job), top_(kj::mv(top)), word_(word), settings_(job.tree()) {}
 
-  void restorePoliciesFirst() { restoresPolicies_ = true; }  // REQUIRES: restoreSettings() follows
+  void restorePoliciesFirst() { restoresPolicies_ = true; }
+  // REQUIRES: restoreSettings() is called later.
+
   Task<Errno> watch(kj::Promise<Errno> work);
-  // What has failed below the top is said. The result is what is wrong with the top itself.
+  // Awaits `work`. Failures below the top directory are printed; the result is the error of the top
+  // itself.
+
   Task<void> restoreSettings(SettingsRestorer::Mode mode, bool quiet);
-  // After a restore to the original place. quiet: says only what is gone.
+  // Call it after a restore to the original place. With `quiet`, it reports only lost settings.
+
   Errno errorOfTop() const { return ofTop_; }
   uint64_t entries() const { return entries_; }
   uint64_t entriesPruned() const { return pruned_; }
@@ -99,7 +124,9 @@ class Tally final : public TreeObserver {
   const char* const word_;
   SettingsRestorer settings_;
   uint64_t entries_ = 0, pruned_ = 0;
-  std::map<uint32_t, uint64_t> formerOwners_;  // how many entries each had
+  std::map<uint32_t, uint64_t> formerOwners_;
+  // By uid, how many entries could not be given back to that owner.
+
   Errno ofTop_ = Errno::OK;
   bool restoresPolicies_ = false;
 };

@@ -1,9 +1,10 @@
 #pragma once
-// The calls of schema::Admin that a verb on files needs beside its session.
+// The calls of schema::Admin that a subcommand on files needs beside its session.
 //
-// Thread: the loop's. Owner: the verb; it outlives its promises, and the Remote outlives it.
-// Errors: thrown; unreachable after a few changes of the leader, denied if this machine's key does
-// not allow the call.
+// Thread: the loop's.
+// Owner: the subcommand. The object outlives its promises, and the Remote outlives the object.
+// Errors: thrown, with "unreachable" after a few changes of the leader, and "denied" if this
+// machine's key does not allow the call.
 
 #include "common/cluster/view.h"
 #include "common/status/cluster.h"
@@ -18,13 +19,14 @@ class LeaderCalls {
   explicit LeaderCalls(Remote& remote)
       : env_(remote.env()), link_(remote.env(), remote.nameservers()) {}
 
-  Task<void> backUp();  // of the metadata (H7); waits for as long as the leader answers
+  Task<void> backUp();
+  // Backs up the metadata (H7). It waits for as long as the leader keeps answering.
 
   struct Overview {
     View view;
     status::Cluster status;
   };
-  Task<void> look(Overview& into);  // which outlives the promise
+  Task<void> look(Overview& into);  // REQUIRES: `into` outlives the promise.
 
  private:
   using Call = kj::Function<kj::Promise<void>(schema::Admin::Client)>;

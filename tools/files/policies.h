@@ -1,5 +1,5 @@
 #pragma once
-// What the verbs of `dfs policy` share with each other, and with `dfs where`.
+// What the subcommands of `dfs policy` share with each other, and with `dfs where`.
 //
 // Thread: the loop's. The job and the options outlive the promise.
 
@@ -11,13 +11,13 @@ namespace dfs {
 std::string describePolicy(StoragePolicy policy);    // "3 replicas, class ssd"
 std::string applyCommand(const Operand& directory);  // "`dfs policy apply DIR`"
 
-void explainPolicyRefusal(const Operand& operand, Errno err);  // throws unless `err` is OK
+void explainPolicyRefusal(const Operand& operand, Errno err);  // Throws unless `err` is OK.
 
 Task<PolicyPlan> planPolicy(Job& job, InodeId directory, std::optional<StoragePolicy> policy,
                             Operand operand, std::optional<ColdRule> cold = {});
-// As Policies::plan(); throws likewise.
+// Calls Policies::plan(), and throws with an explanation if that fails.
 
 Task<void> askUser(Job& job, const FileOptions& options, std::string question);
-// Throws (failed) unless the answer is yes. REQUIRES: options.confirm.
+// Throws (failed) unless the answer is yes. REQUIRES: options.confirm is set.
 
 }  // namespace dfs

@@ -1,7 +1,7 @@
 #pragma once
-// What the verbs on files print: tables for people and JSON for programs.
+// What the subcommands on files print: tables for people and JSON for programs.
 //
-// Thread: main's. Strings come in as bytes and leave as common/text/name_text.h has it.
+// Thread: main's. Strings come in as bytes, and are escaped as common/text/name_text.h says.
 
 #include "common/text/table_text.h"
 #include "fuse-client/vfs/vfs.h"
@@ -21,7 +21,7 @@ std::string localTime(Time time);         // "2026-01-31 12:00:00", which parseT
 std::string entriesText(uint64_t count);  // "1 entry"
 
 class OwnerNames {
-  // As this machine knows them, else the numbers. Each is looked up once.
+  // Gives the names that this machine has for ids, or else the numbers. Each id is looked up once.
  public:
   const std::string& user(uint32_t uid);
   const std::string& group(uint32_t gid);
@@ -31,14 +31,14 @@ class OwnerNames {
 };
 
 using JsonObject = nlohmann::ordered_json;
-JsonObject jsonTime(Time time);  // zero: null
+JsonObject jsonTime(Time time);  // Returns null for a zero time.
 void addAttributes(const Attr& attr, JsonObject& record);
 
 class JsonList {
-  // {"schema":1,"entries":[...]} in pieces, a record to a line.
+  // Writes {"schema":1,"entries":[...]} in pieces, with one record on each line.
  public:
   std::string next(const JsonObject& record);
-  void markPlanOnly() { isPlanOnly_ = true; }  // the end then says that nothing was changed
+  void markPlanOnly() { isPlanOnly_ = true; }  // Makes end() say that nothing was changed.
   std::string end() const;
 
  private:

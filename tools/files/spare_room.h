@@ -1,8 +1,9 @@
 #pragma once
-// Keeps a conversion out of the share of the space that is kept for history (H14). Its writes look
-// like a user's to the stores, so nothing else would.
+// Keeps the conversion of files to a new policy out of the share of the space that is reserved for
+// history (H14). The stores cannot do that, because its writes look like a user's to them.
 //
-// Thread: the loop's. Owner: the verb; it outlives its promises, and the job outlives it.
+// Thread: the loop's.
+// Owner: the subcommand. The object outlives its promises, and the job outlives the object.
 
 #include "common/async/waiting.h"
 #include "fuse-client/vfs/policies.h"
@@ -12,7 +13,8 @@
 
 namespace dfs {
 
-uint64_t bytesBesideHistory(const PolicyOutlook& outlook);  // that may be written under that policy
+uint64_t bytesBesideHistory(const PolicyOutlook& outlook);
+// Returns how many bytes may be written under the outlook's policy without using that share.
 
 class SpareRoom {
  public:
@@ -20,14 +22,15 @@ class SpareRoom {
   KJ_DISALLOW_COPY(SpareRoom);
 
   Task<bool> reserve(StoragePolicy policy, uint64_t bytes);
-  // Returns false if they do not fit. Otherwise settle() must follow when the write has ended.
+  // Returns false if the bytes do not fit. Otherwise settle() must follow when the write has ended.
+
   void settle(StoragePolicy policy, uint64_t reserved, uint64_t written);
 
  private:
   // All amounts count each replica, since policies share the disks.
   struct Measured {
     uint64_t replicas = 0;
-    uint64_t limit = 0;  // for takenBytes_
+    uint64_t limit = 0;  // The most that takenBytes_ may reach.
     uint64_t atMs = 0;
   };
   uint64_t nowMs() const { return job_.remote().env().clock.bootMs(); }
@@ -37,8 +40,8 @@ class SpareRoom {
   const Operand top_;
   FifoLock measuring_;
   std::map<StoragePolicy, Measured> measured_;
-  uint64_t takenBytes_ = 0;    // written or reserved, since the start
-  uint64_t writtenBytes_ = 0;  // of these
+  uint64_t takenBytes_ = 0;    // The bytes written or reserved since the start.
+  uint64_t writtenBytes_ = 0;  // The part of takenBytes_ that has been written.
 };
 
 }  // namespace dfs

@@ -13,7 +13,7 @@ namespace dfs {
 
 struct WatchCursor {
   ChangeCursor feed;
-  InodeId directory;  // that was watched: its path may name another by now
+  InodeId directory;  // The watched directory. Its path may name another one by now.
 };
 
 std::string cursorText(const WatchCursor& cursor);

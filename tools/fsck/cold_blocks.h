@@ -1,5 +1,5 @@
 #pragma once
-// What a picture shows of the fragments of cold blocks (docs/design/cold-data.md).
+// What a Picture (picture.h) shows of the fragments of cold blocks (docs/design/cold-data.md).
 //
 // Thread: any; values only.
 
@@ -8,23 +8,29 @@
 namespace dfs::fsck {
 
 struct FragmentCensus {
-  // Of one manifest.
-  Positions good, present;  // a bad fragment is present: most of its chunks may be intact
+  // The fragments that were found for one manifest.
+  Positions good, present;
+  // A bad fragment counts as present, since most of its chunks may be intact.
+
   std::set<std::string> badOn;
 };
 
 FragmentCensus countFragments(const Picture& picture, BlockId block, const Copy& manifest);
 
 uint32_t readableWith(Positions positions, const Copy& manifest);
-// Bytes at the start of the block; kBlockBytes if it can be decoded.
+// Returns how many bytes at the start of the block the fragments at these positions give, or
+// kBlockBytes if the block can be decoded.
 
-bool isRecoveringManifests(const ChainInfo& chain);  // Z9
+bool isRecoveringManifests(const ChainInfo& chain);
+// Returns true while the chain rebuilds lost manifests from their fragments (Z9).
 
 std::set<NodeId> possibleHolders(const View& view, const ChainInfo& chain, ErasureCode code);
-// The members of that stripe, or without a code of all the chain's stripes. Restored metadata learns
-// of members only when they register (Z8), so there a code adds all stores that are offline.
+// Returns the members of the chain's stripe for `code`, or without a code those of all its stripes.
+// Restored metadata learns of members only when they register (Z8), so after a restore the result
+// for a code also includes all stores that are offline.
+
 std::set<NodeId> absentHolders(const Picture& picture, const ChainInfo& chain, ErasureCode code);
-// Those of them that are offline or silent.
+// Returns those of possibleHolders() that are offline or do not answer.
 
 Positions reachablePositions(const Picture& picture, const ChainInfo& chain, ErasureCode code);
 

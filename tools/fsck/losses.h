@@ -1,5 +1,6 @@
 #pragma once
-// Which rows cannot be read, and whether their data is gone for certain (J9).
+// Decides which block map entries (rows) cannot be read, and whether their data is gone for certain
+// (J9).
 //
 // Thread: any; values only.
 
@@ -11,32 +12,35 @@
 namespace dfs::fsck {
 
 struct Loss {
-  enum Holder : uint8_t { LIVE, SNAPSHOT, HISTORY };  // LIVE: snapshots may have the row too
+  enum Holder : uint8_t { LIVE, SNAPSHOT, HISTORY };  // Snapshots may have a LIVE row too.
   BlockUse row;
   Holder holder = LIVE;
-  bool isCertain = false;  // otherwise a store that is not in service may have the data
-  uint32_t readable = 0;   // bytes at the start of the block
-  uint64_t bytes = 0;      // that cannot be read; in a LossSet, of all of the file's rows
-  bool isSetAside = false;  // it is not certain, because a store keeps another version (C17)
+  bool isCertain = false;  // If false, a store that is not in service may have the data.
+  uint32_t readable = 0;   // The number of readable bytes at the start of the block.
+  uint64_t bytes = 0;  // The unreadable bytes. In a LossSet, the sum over all of the file's rows.
+  bool isSetAside = false;  // The loss is uncertain because a store keeps another version (C17).
 };
 
 std::optional<Loss> lossOf(const Picture& picture, Loss row);
-// By the picture's view and stores; a member that it lacks counts as unreachable. None: a serving
-// member has the row's data. Of `row`, only the row and the holder are used.
-// A cold block is judged by its head and its stripe, and is lost only if it is among `undecodable`.
+// Judges a row by the picture's view and stores. A chain member that the picture lacks counts as
+// unreachable. Returns nothing if a serving member has the row's data. Of the argument, only the
+// fields `row` and `holder` are used. A cold block is judged by its chain's head and its stripe,
+// and is lost for certain only if it is in Picture::undecodable.
 
 class LossSet {
-  // One loss for each file and holder; for snapshots, one for each block, as they may differ in
-  // them. It keeps the first `sizeMax` after `after`, so that several scans list any number.
+  // Holds one loss for each file and holder. For snapshots it holds one for each block, since
+  // snapshots may differ in their blocks. It keeps only the first `sizeMax` keys after `after`, so
+  // that repeated scans can list any number of losses.
  public:
   using Key = std::tuple<InodeId, Loss::Holder, BlockId>;
 
   explicit LossSet(size_t sizeMax, std::optional<Key> after = {})
       : sizeMax_(sizeMax), after_(kj::mv(after)) {}
 
-  void add(const Loss& loss);  // of a file's rows, the worst one represents it
+  void add(const Loss& loss);  // The worst of a file's rows represents the file.
   const std::map<Key, Loss>& all() const { return all_; }
-  std::optional<Key> next() const;  // `after` for the next scan; none: nothing was left out
+  std::optional<Key> next() const;
+  // Returns the `after` for the next scan, or nothing if no loss was left out.
 
  private:
   size_t sizeMax_;

@@ -11,10 +11,13 @@
 namespace dfs::fsck {
 
 using Describe = std::function<std::string(const Problem&)>;
-// One problem as a sentence. That may cost RPCs, so it is called only for those that get a line.
+// Describes one problem in a sentence. That may cost RPCs, so it is called only for problems that
+// get a line of their own.
 
 void printText(std::ostream& out, const Checked& checked, const Describe& describe, bool verbose);
-// The most severe last. Unless verbose, blocks with the same cause share a line: there may be thousands.
+// Prints the most severe problems last. Unless `verbose` is set, blocks with the same cause share a
+// line, since there may be thousands.
+
 void printJson(std::ostream& out, const Checked& checked, const Describe& describe,
                bool planOnly = false);
 

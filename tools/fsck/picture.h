@@ -17,12 +17,15 @@ struct Copy {
   uint64_t version = 0;
   bool committed = false;
   uint64_t digest = 0;
-  bool bad = false;  // does not match its sums
+  bool bad = false;  // The replica does not match its checksums.
   uint32_t length = 0;
-  uint32_t intact = 0;  // of a bad one: bytes before the first unit that cannot be repaired
+  uint32_t intact = 0;
+  // For a bad replica, the bytes before the first unit that cannot be repaired.
+
   ErasureCode code = {};
-  // Of a cold block. Then `digest` is its manifest's id, and `bad` is the head's finding that it
-  // cannot be decoded.
+  // Set for a cold block. `digest` is then the id of its manifest, and `bad` means that the chain's
+  // head has found that it cannot be decoded.
+
   bool isBadReplica() const { return bad && !code; }
   bool sameAs(const Copy& other) const {
     return epoch == other.epoch && version == other.version && committed == other.committed &&
@@ -53,28 +56,32 @@ struct UsedBlock {
 };
 
 struct Picture {
-  // One look at the whole cluster.
-  View view;                                         // with stripes
-  std::map<NodeId, std::map<BlockId, Copy>> stores;  // of those that answered
+  // The result of one scan of the whole cluster.
+  View view;                                         // It includes the stripes.
+  std::map<NodeId, std::map<BlockId, Copy>> stores;  // Only the stores that answered.
   std::map<BlockId, Named> named;
   std::vector<UsedBlock> used;
   std::set<NodeId> silent;
-  std::multimap<BlockId, Fragment> fragments;  // only for `dfs fsck`
-  std::set<BlockId> undecodable;  // only for `dfs lost`: as their heads have just found
+  std::multimap<BlockId, Fragment> fragments;  // Filled only for `dfs fsck`.
+  std::set<BlockId> undecodable;
+  // The cold blocks that their heads have just failed to decode. Filled only for `dfs lost`.
 
   std::string nameOf(NodeId id) const;
 };
 
 struct Copies {
-  // Of one block, by what its chain's members hold.
+  // A summary of what the members of a chain hold of one block.
   uint32_t whole = 0, bad = 0;
-  std::set<std::string> badOn, lacking, away;  // stores; of those that are away with the reason
+  std::set<std::string> badOn, lacking, away;
+  // Names of stores. In `away`, each comes with the reason.
+
   bool differ = false;
-  bool hope = false;                 // one that is away may have a good one
-  uint32_t longest = 0, intact = 0;  // bytes, of the best
-  uint64_t epoch = 0;                // of the last write
-  std::string versions;              // they move while it is being written
-  std::optional<Copy> manifest;      // if the first serving member that has the block has it cold
+  bool hope = false;                 // A store that is away may have a good replica.
+  uint32_t longest = 0, intact = 0;  // In bytes, each for the replica that has the most.
+  uint64_t epoch = 0;                // The epoch of the last write.
+  std::string versions;  // The replicas' versions, which change while the block is being written.
+  std::optional<Copy> manifest;
+  // Set if the first serving member that has the block holds it as a cold block.
 };
 
 Copies copiesOf(const Picture& picture, BlockId block, const ChainInfo& chain);

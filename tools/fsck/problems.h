@@ -7,31 +7,38 @@
 
 namespace dfs::fsck {
 
-enum class Severity { NOTE, WARNING, ERROR };  // a note is a loss in history alone
+enum class Severity { NOTE, WARNING, ERROR };  // A NOTE is a loss that affects only history.
 
 struct Problem {
   Severity severity;
-  std::string
-      one;  // "lacks a copy on store2", said of a block; without a block all there is to say
-  std::string many = {};  // "lack a copy on store2": the cause, which others share
+  std::string one;
+  // What is wrong with the block, like "lacks a copy on store2". For a problem without a block, it
+  // is the whole message.
+
+  std::string many = {};
+  // The plural, like "lack a copy on store2". Problems with the same cause share it.
+
   BlockId block = {};
-  uint64_t ino = 0;  // of the file that names it; 0: none
+  uint64_t ino = 0;  // The file that references the block, or zero if there is none.
   uint64_t index = 0;
-  uint32_t fromByte = 0;  // of the block: what lies before it is not affected
+  uint32_t fromByte = 0;  // The bytes of the block before this offset are not affected.
   bool isOfFragments = false;
 };
-using Problems = std::map<std::string, Problem>;  // by a stable key, so that rounds can be compared
+using Problems = std::map<std::string, Problem>;
+// The keys are stable, so that the results of several rounds can be compared.
 
 struct Checked {
   Problems problems;
   Picture picture;
-  std::set<BlockId> kept;  // since a restore of the metadata, wholly or their tails
+  std::set<BlockId> kept;
+  // The blocks that are kept, wholly or in their tails, since a restore of the metadata.
+
   uint64_t inodes = 0, rows = 0;
 
   size_t count(Severity severity) const;
 };
 
 std::set<BlockId> findProblems(const Picture& picture, Problems& problems);
-// Adds all that the picture alone shows. Returns the kept blocks.
+// Adds all problems that the picture alone shows. Returns the blocks for Checked::kept.
 
 }  // namespace dfs::fsck

@@ -1,5 +1,6 @@
 #pragma once
-// What `dfs fsck --repair` has the servers do. They judge each step again themselves, so a plan that has become old does no harm.
+// Sends the repairs of `dfs fsck --repair` to the servers. The servers check each step again
+// themselves, so an outdated plan does no harm.
 //
 // Thread: main's.
 
@@ -13,9 +14,10 @@ struct BadCopies {
 };
 
 BadCopies readAllCopies(ClusterClient& cluster);
-// On all stores at once. How many are bad; their stores replace them. A store that does not answer is named on stderr.
+// Has all stores verify their replicas and fragments, in parallel, and returns how many are bad.
+// The stores replace the bad ones. A store that does not answer is named on stderr.
 
 void repair(ClusterClient& cluster, const View& view, const Repairs& repairs);
-// What could not be done the next check finds again.
+// The next check finds again whatever could not be repaired.
 
 }  // namespace dfs::fsck

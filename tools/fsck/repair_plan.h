@@ -8,9 +8,12 @@
 namespace dfs::fsck {
 
 struct Repairs {
-  std::map<std::pair<BlockId, NodeId>, NodeId> copies;  // a block, on that store, from that one
-  std::set<BlockId> unnamed, kept;                      // to be deleted
-  std::set<BlockId> reconciled;  // their heads rebuild or delete fragments (Z7, Z8)
+  std::map<std::pair<BlockId, NodeId>, NodeId> copies;
+  // Maps a block and the store that needs it to the store from which it is copied.
+
+  std::set<BlockId> unnamed, kept;  // The blocks to delete.
+  std::set<BlockId> reconciled;
+  // The blocks whose heads are to rebuild or delete fragments (Z7, Z8).
 
   std::string text() const;
 };

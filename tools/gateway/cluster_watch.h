@@ -1,5 +1,5 @@
 #pragma once
-// Whether the cluster is there, and what it says of itself.
+// Tracks whether the cluster is reachable, and fetches its status reports.
 //
 // Thread: the loop's. Owner: the gateway; the Vfs outlives it.
 
@@ -17,19 +17,26 @@ class ClusterWatch {
   ClusterWatch(Env& env, Vfs& vfs, const std::vector<std::string>& nameservers, uint64_t patienceMs,
                GroupMemory memory = {});
 
-  Task<void> run();  // attaches, then asks each second for ever. Throws if the cluster refuses
+  Task<void> run();
+  // Attaches the Vfs, and then polls the name server each second, for ever. Throws if the cluster
+  // refuses the gateway.
+
   bool attached() const { return attached_; }
-  bool ready() const;  // the name server has answered within the last seconds
+  bool ready() const;  // The name server has answered within the last three seconds.
   Task<void> whenReady();
-  // Refuses (503) once the name server has been away for longer than the patience.
-  Task<std::string> status();  // of Admin.status; refuses (503) within seconds
-  Task<std::string> load();    // of Admin.load, likewise
+  // Refuses (503) once the name server has been unreachable for longer than the timeout,
+  // `patienceMs`.
+
+  Task<std::string> status();  // Returns the JSON of Admin.status, or refuses (503) within seconds.
+  Task<std::string> load();    // The same for Admin.load.
   struct LockPage {
     std::vector<ListedLock> locks;
     bool isLast = false;
   };
-  Task<LockPage> locks(uint64_t aboveIno);  // of Admin.locks, likewise
-  Task<void> sampleTraffic();               // for ever
+  Task<LockPage> locks(uint64_t aboveIno);
+  // Returns a page of Admin.locks, or refuses (503) within seconds.
+
+  Task<void> sampleTraffic();  // Runs for ever.
   std::vector<page::TrafficSample> traffic() const { return traffic_.samples(env_.clock.bootMs()); }
 
  private:
@@ -40,7 +47,7 @@ class ClusterWatch {
   const uint64_t patienceMs_;
   LeaderLink admin_;
   bool attached_ = false;
-  uint64_t heardMs_;  // or when this began
+  uint64_t heardMs_;  // The time of the last answer, or else of construction.
   Signal heard_;
   TrafficHistory traffic_;
 };

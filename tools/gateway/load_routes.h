@@ -1,7 +1,7 @@
 #pragma once
-// /.dfs/load, /.dfs/limits and /.dfs/locks, for administrators' tokens.
+// The routes /.dfs/load, /.dfs/limits and /.dfs/locks, which need an administrator's token.
 //
-// Thread: the loop's. The arguments outlive the promise. Errors: refusals.
+// Thread: the loop's. The arguments outlive the promise. Errors: thrown as a Refusal.
 // REQUIRES: a POST is not from an identity that may only read.
 
 #include "tools/gateway/cluster_watch.h"

@@ -8,16 +8,16 @@
 namespace dfs::gateway {
 
 struct GatewayProgram {
-  std::string protocol;  // as in `dfs serve`, and in the name of its configuration
+  std::string protocol;  // As written in `dfs serve`, and in the name of the configuration file.
   std::string summary;
   std::string examples;
-  std::string listen;  // by default
-  bool hasVisitors;    // it has the --anonymous flags
+  std::string listen;  // The default address.
+  bool hasVisitors;    // The program has the --anonymous flags.
   NewProtocol newProtocol;
 
   std::string name() const { return "dfs-" + protocol; }
 };
 
-int runGateway(const GatewayProgram& program, int argc, char** argv);  // returns the exit code
+int runGateway(const GatewayProgram& program, int argc, char** argv);  // Returns the exit code.
 
 }  // namespace dfs::gateway

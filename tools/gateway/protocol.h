@@ -1,5 +1,6 @@
 #pragma once
-// What a gateway speaks, and what that may use of the gateway.
+// The interface of a protocol that a gateway serves, and the parts of the gateway that the protocol
+// may use.
 //
 // Thread: the loop's. Owner: the gateway; all of the Backend outlives the protocol.
 
@@ -13,7 +14,8 @@ namespace dfs::gateway {
 class Probes {
  public:
   virtual std::optional<Response> probe(const Request& request, const Target& target) = 0;
-  // /healthz, /readyz and /metrics, also below /.dfs. Nothing: it asks for something else. 401.
+  // Answers /healthz, /readyz and /metrics, also below /.dfs. Returns nothing for any other
+  // request. Refuses (401) the metrics of a secure cluster without the status token.
 };
 
 struct Backend {
@@ -22,7 +24,7 @@ struct Backend {
   Services& services;
   ClusterWatch& cluster;
   Probes& probes;
-  AuditLog& refusals;  // of logins
+  AuditLog& refusals;  // Logs refused logins.
   uint32_t umask;
   unsigned connectionsMax;
 
@@ -33,12 +35,13 @@ class Protocol {
  public:
   virtual ~Protocol() noexcept(false) = default;
   virtual Task<Response> handle(Request& request, std::string& user) = 0;
-  // Also turns failures into responses. user: for the log, once it is known.
+  // Also turns failures into responses. Sets `user` for the log, once the user is known.
 };
 
 using NewProtocol = kj::Own<Protocol> (*)(Backend backend);
 
 Task<Tree> servedTree(TreeHost& host, const Identity& identity, bool isVisitor);
-// As treeOf(), with a 404 that does not name the path: a token's holder knows it only as "/".
+// Works like treeOf(), but its 404 does not name the path, since a token's holder knows that
+// directory only as "/".
 
 }  // namespace dfs::gateway

@@ -15,8 +15,8 @@ namespace dfs::gateway {
 
 class TrafficHistory {
  public:
-  void add(const std::string& adminStatus, uint64_t nowMs);        // a monotonic time
-  std::vector<page::TrafficSample> samples(uint64_t nowMs) const;  // oldest first
+  void add(const std::string& adminStatus, uint64_t nowMs);  // `nowMs` is from a monotonic clock.
+  std::vector<page::TrafficSample> samples(uint64_t nowMs) const;  // Returns the oldest first.
 
  private:
   struct Counters {
@@ -29,12 +29,13 @@ class TrafficHistory {
     Counters read, write;
     bool follows(const Reading& earlier) const;
   };
-  using Readings = std::map<uint64_t, Reading>;  // by store
+  using Readings = std::map<uint64_t, Reading>;  // By the store's id.
 
   static Readings readingsIn(const std::string& adminStatus);
 
   Readings last_;
-  std::deque<std::pair<uint64_t, page::TrafficSample>> samples_;  // each with its time
+  std::deque<std::pair<uint64_t, page::TrafficSample>> samples_;
+  // Each with the time at which it was taken.
 };
 
 }  // namespace dfs::gateway

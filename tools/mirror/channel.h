@@ -2,7 +2,8 @@
 // One side of a mirror's connection: messages in both directions, heartbeats, and the limit on
 // bandwidth.
 //
-// Thread: the loop's. Owner: the command; it outlives its promises, and the streams outlive it.
+// Thread: the loop's.
+// Owner: the command. The object outlives its promises, and the streams outlive it.
 // A broken connection shows only in receive(), which also has the other side's reason.
 
 #include "common/async/task.h"
@@ -18,18 +19,24 @@ class MirrorChannel {
   MirrorChannel(
       Clock& clock, kj::AsyncInputStream& input, kj::AsyncOutputStream& output,
       EndReason endReason = []() -> kj::Promise<std::string> { return std::string(); });
-  // endReason: why the input has ended, if that is known.
+  // `endReason` returns why the input has ended, if that is known.
+
   KJ_DISALLOW_COPY(MirrorChannel);
 
-  void limit(uint64_t bytesPerSec) { bytesPerSec_ = bytesPerSec; }  // of what it sends; 0: none
+  void limit(uint64_t bytesPerSec) { bytesPerSec_ = bytesPerSec; }
+  // Limits the bytes that this side sends. Zero means no limit.
+
   Task<void> send(schema::MirrorMessage::Reader message);
-  // Copies it at once. Resolves when there is room for more.
+  // Copies the message at once. Resolves when there is room for more.
+
   void sendFailure(const kj::Exception& failure);
-  kj::Promise<void> close();  // resolves when all is written, or the other side is gone
+  kj::Promise<void> close();  // Resolves when all is written, or the other side is gone.
 
   Task<kj::Own<IncomingMirrorMessage>> receive();
-  // One at a time. Throws the other side's failure; (unreachable) at the end of the input; (timeout)
-  // after a minute without a message or 4 KiB of one; and as MirrorDecoder.
+  // Throws the failure that the other side has sent, if any. Throws (unreachable) at the end of the
+  // input, and (timeout) after a minute in which neither a message nor 4 KiB of one have arrived.
+  // Also throws the errors of MirrorDecoder. REQUIRES: one call at a time.
+
   Task<kj::Own<IncomingMirrorMessage>> expect(schema::MirrorMessage::Which wanted);
 
   uint64_t bytesReceived() const { return bytesReceived_; }
@@ -54,7 +61,7 @@ class MirrorChannel {
   std::string queued_{kMirrorGreeting};
   bool isWriting_ = false, isBroken_ = false;
   uint64_t bytesPerSec_ = 0;
-  uint64_t paidUntilUs_ = 0;  // when the bytes so far are due, by the limit
+  uint64_t paidUntilUs_ = 0;  // The time at which the limit allows all bytes sent so far.
   Signal queueChanged_;
   kj::Promise<void> writer_;
 };

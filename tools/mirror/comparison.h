@@ -1,8 +1,9 @@
 #pragma once
 // An update without a base sends only what the receiver lacks at the same path and offset (E12).
-// These are the two ends of its questions.
+// The sender finds that out by asking, and these classes are the two ends of that exchange.
 //
-// Thread: the loop's. Owner: the round; each outlives its promises, and its arguments outlive it.
+// Thread: the loop's.
+// Owner: the round. Each object outlives its promises, and its arguments outlive the object.
 // Errors: thrown as failCommand() does.
 
 #include "tools/mirror/base_locator.h"
@@ -16,11 +17,12 @@ class MirrorAsker {
   // The sender's end. Any number of questions may be open.
  public:
   MirrorAsker(MirrorChannel& channel, uint64_t identity) : channel_(channel), seed_(identity) {}
-  // identity: of the snapshot that is sent.
+  // `identity` is that of the snapshot that is sent.
 
   Task<std::vector<bool>> sameUnits(std::string path, uint64_t offset, Bytes data);
-  // For each 4 KiB of `data`, whether the receiver has them there. `data` is at most kBlockBytes,
-  // and outlives the promise.
+  // Returns, for each 4 KiB of `data`, whether the receiver has the same bytes there. `data` is at
+  // most kBlockBytes, and outlives the promise.
+
   void answered(schema::MirrorMessage::Answer::Reader answer);
 
  private:
@@ -32,13 +34,13 @@ class MirrorAsker {
 };
 
 class MirrorAnswerer {
-  // The receiver's end. It reads what it confirms, so lost data counts as different.
+  // The receiver's end. It reads the data that it confirms, so lost data counts as different.
  public:
   MirrorAnswerer(MirrorDirectory& directory, std::optional<HeldInode> snapshot, uint64_t identity)
       : directory_(directory), located_(directory, kj::mv(snapshot)), seed_(identity) {}
 
   Task<OutgoingMirrorMessage> answer(schema::MirrorMessage::Question::Reader question);
-  // One at a time. The question lives until then.
+  // REQUIRES: one call at a time, and `question` outlives the promise.
 
  private:
   Task<std::optional<std::string>> read(schema::MirrorRange::Reader range);

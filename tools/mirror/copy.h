@@ -1,11 +1,14 @@
 #pragma once
-// A mirror as its receiver sees it: its record, and the ways from one state to the next that need no
-// source (E6, E7).
+// A mirror as its receiver sees it: its record, and the state transitions that need no source (E6,
+// E7).
 //
-// Thread: the loop's. Owner: the command; it outlives its promises, one at a time.
-// Errors: thrown as failCommand() does. All but add() and claim() REQUIRE one of these.
+// Thread: the loop's.
+// Owner: the command. The object outlives its promises, of which one runs at a time.
+// Errors: thrown as failCommand() does.
+// REQUIRES: add() or claim() has succeeded before any other call, unless the caller has filled in
+// record() itself and changes nothing.
 // Invariant: unless the record says `updating` or `demoted`, the tree equals its last copy. If that
-// is sound (directory.h), they have the very same inodes.
+// copy is sound (MirrorDirectory::isSound()), the two have the very same inodes.
 
 #include "tools/mirror/directory.h"
 #include "tools/mirror/gaps.h"
@@ -16,17 +19,20 @@
 namespace dfs {
 
 struct MirrorUpdate {
-  uint64_t base = 0, identity = 0;  // of the source's snapshots that it leads from and to
+  uint64_t base = 0, identity = 0;
+  // The identities of the source's snapshots that the update leads from and to.
+
   Time dataTime;
   StepPosition position;
-  bool isResumable = true;  // otherwise its checkpoint only names it, for the rollback
+  bool isResumable = true;
+  // If false, the checkpoint only identifies the update, for the rollback.
 };
 
 class MirrorObserver {
-  // As it is, it listens to nothing.
+  // The default implementations do nothing.
  public:
   virtual ~MirrorObserver() noexcept(false) = default;
-  virtual void accepted() {}  // the source has agreed to an update
+  virtual void accepted() {}  // The source has agreed to an update.
   virtual void expects(uint64_t /*bytes*/) {}
   virtual void progressed(const std::string& /*path*/, uint64_t /*bytes*/) {}
   virtual kj::Promise<void> diverged(const PathChange&) { return kj::READY_NOW; }
@@ -39,60 +45,85 @@ class MirrorCopy {
   explicit MirrorCopy(MirrorDirectory& directory) : directory_(directory) {}
   KJ_DISALLOW_COPY(MirrorCopy);
 
-  Task<Offsite::Evicted> add(MirrorInfo settings);  // seals the directory
-  Task<bool> claim(bool force);                     // false: another receiver is at work
+  Task<Offsite::Evicted> add(MirrorInfo settings);
+  // Makes the directory a mirror, which seals it against writes.
+
+  Task<bool> claim(bool force);  // Returns false if another receiver is at work.
   MirrorDirectory& directory() { return directory_; }
   MirrorInfo& record() { return record_; }
   Task<void> save();
-  Time now();  // the cluster's clock
+  Time now();  // Returns the time by the cluster's clock.
 
   Task<bool> recover();
-  // Cleans up after a receiver that died: undoes its update, unless that can be continued.
-  // False: as rollBack().
-  Task<void> applyRetention();  // also removes its temporary snapshots
+  // Cleans up after a receiver that died, by undoing its update unless that can be continued.
+  // Returns false in the same case as rollBack().
+
+  Task<void> applyRetention();  // Also removes the mirror's temporary snapshots.
   void markScheduled() { isScheduled_ = true; }
-  // A source can provoke retries, so the copies of this run age out no others before their time.
-  std::optional<MirrorUpdate> interruptedUpdate();  // that can be continued
+  // Marks this run as scheduled, so that its copies age out no others before their time. Otherwise
+  // a source could force that by provoking retries.
+
+  std::optional<MirrorUpdate> interruptedUpdate();  // Returns only an update that can be continued.
   Task<std::optional<SnapshotInfo>> lastCopy();
   Task<MirrorGaps> gapsInLastCopy();
 
   struct Offer {
-    std::vector<uint64_t> snapshots;  // the identities that a source may have too, best first
-    std::vector<uint64_t> bases;      // those that it could be updated from
+    std::vector<uint64_t> snapshots;
+    // The identities of snapshots that a source may have too, best first.
+
+    std::vector<uint64_t> bases;  // Those of them from which the mirror could be updated.
   };
   Task<Offer> offer();
 
   Task<bool> hasDiverged(uint64_t common, bool isBase, MirrorObserver& observer);
-  // From the snapshot of that identity; 0: none. What differs is told to the observer. It changes
-  // nothing. Throws (unsafe) if an update from that base would change a file outside.
-  Task<bool> hasSetAsideSince(uint64_t identity);     // so it may lack what that snapshot has
-  Task<void> keepDiverged(MirrorObserver& observer);  // in a held snapshot, which becomes its last
+  // Returns true if the mirror has diverged from the snapshot with the identity `common`, which is
+  // zero if there is no common one. It reports the differences to the observer, and changes
+  // nothing. Throws (unsafe) if an update from that base would change a file outside the mirror.
+
+  Task<bool> hasSetAsideSince(uint64_t identity);
+  // Returns true if diverged contents were set aside after that snapshot, so that the tree may lack
+  // what the snapshot has.
+
+  Task<void> keepDiverged(MirrorObserver& observer);
+  // Keeps the diverged contents in a held snapshot, which becomes the mirror's last copy.
+
   Task<bool> follow(uint64_t common, bool isBase);
-  // Ends a demotion, and if isBase makes that snapshot the last copy. False: as rollBack().
-  Task<void> releaseFormerBase(uint64_t common);  // which it held while it was the source
+  // Ends a demotion, and with `isBase` makes the snapshot `common` the last copy. Returns false in
+  // the same case as rollBack().
+
+  Task<void> releaseFormerBase(uint64_t common);
+  // Releases the snapshot `common`, which this directory held while it was the source.
 
   Task<void> beginUpdate();
   Task<void> saveCheckpoint(MirrorUpdate update);
-  Task<void> commit(MirrorUpdate update, const MirrorGaps& gaps);  // which outlive the promise
-  Task<bool> rollBack();
-  // To the last copy, or an empty tree; nothing unless it is updating. False: that copy has lost
-  // data, and the mirror is still updating. An update without a base ends that, as do these two:
+  Task<void> commit(MirrorUpdate update, const MirrorGaps& gaps);
+  // REQUIRES: `gaps` outlives the promise.
 
-  Task<std::optional<SnapshotInfo>> promote();  // returns the held snapshot for the way back
-  Task<void> dissolve();                        // the same without that snapshot
-  const MirrorGaps& gapsLeft() const {
-    return gapsLeft_;
-  }                     // by them; the MISSING files are gone, as are those that a rollback lacks
-  Task<void> unseal();  // as it is
+  Task<bool> rollBack();
+  // Rolls the tree back to the last copy, or to an empty tree. It does nothing unless the mirror is
+  // updating. Returns false if that copy has lost data, in which case the mirror is still updating.
+  // An update without a base ends that state, as do promote() and dissolve().
+
+  Task<std::optional<SnapshotInfo>> promote();
+  // Returns the snapshot that it holds for a later change back.
+
+  Task<void> dissolve();  // Like promote(), but takes no such snapshot.
+  const MirrorGaps& gapsLeft() const { return gapsLeft_; }
+  // Returns the gaps that promote() or dissolve() has left. The MISSING files are gone, as are
+  // those that a rollback could not restore.
+
+  Task<void> unseal();  // Ends the mirror, and leaves the tree as it is.
 
  private:
   Task<void> load();
-  std::optional<std::pair<MirrorUpdate, bool>> checkpoint();  // and whether it can be resumed
+  std::optional<std::pair<MirrorUpdate, bool>> checkpoint();
+  // Returns the checkpoint's update, and whether it can be resumed.
+
   Task<void> dropCheckpoint();
   Task<void> removeMarks();
   Task<void> completeAs(SnapshotInfo copy);
-  Task<bool> revertTo(SnapshotInfo copy);  // true: some inodes are new
-  Task<bool> salvage();                    // rolls back what it can; false: it has left files out
+  Task<bool> revertTo(SnapshotInfo copy);  // Returns true if it has created inodes.
+  Task<bool> salvage();  // Rolls back what it can. Returns false if it has left files out.
   Task<bool> isEmpty(HeldInode top);
   Task<void> refuseOutsideLinks(uint64_t snapshot);
   void check(Errno err);
@@ -102,7 +133,7 @@ class MirrorCopy {
   Time loadedAt_;
   uint64_t loadedMs_ = 0;
   bool isScheduled_ = false;
-  std::set<InodeId> lostFiles_;  // of the last rollback
+  std::set<InodeId> lostFiles_;  // The files that the last rollback could not restore.
   MirrorGaps gapsLeft_;
 };
 

@@ -1,9 +1,10 @@
 #pragma once
 // A directory on either side of a mirror, and the snapshots that mirroring takes of it (E6, E7).
 //
-// Thread: the loop's. Owner: the command; it outlives its promises, and the host outlives it.
-// Errors: thrown as failCommand() does. It acts as root, once records() has shown that the user is
-// an administrator.
+// Thread: the loop's.
+// Owner: the command. The object outlives its promises, and the host outlives it.
+// Errors: thrown as failCommand() does.
+// MirrorDirectory acts as root, once records() has shown that the user is an administrator.
 
 #include "fuse-client/paths/snapshot_diff.h"
 #include "fuse-client/paths/tree.h"
@@ -12,7 +13,8 @@
 
 namespace dfs {
 
-void adaptForMirror(VfsOptions& options);  // REQUIRED of the Vfs on both sides
+void adaptForMirror(VfsOptions& options);
+// The Vfs on both sides must be created with options adapted by this.
 
 [[noreturn]] void failInMirror(const std::string& path, Errno err);
 
@@ -23,17 +25,27 @@ struct MirrorSettings {
 MirrorSettings settingsOf(const MirrorInfo& record);
 void applySettings(const MirrorSettings& settings, MirrorInfo& record);
 
-std::string copyName(Time dataTime, bool isPartial = false);  // on the target; they age out
+std::string copyName(Time dataTime, bool isPartial = false);
+// Returns the name of a copy, a snapshot on the receiver. Copies age out.
+
 std::string baseSnapshotName(uint64_t mirror, Time now, std::optional<MirrorSettings> former);
-// On the source; they are held. former: those that the source had as a mirror, for its demotion.
-std::string divergedName(Time now);                      // held until a person removes it
-inline constexpr const char* kProbeName = "mirror-tmp";  // the live tree, for a comparison
+// Returns the name of a base, a held snapshot on the source. `former` has the settings that the
+// source had as a mirror, which it gets back when it is demoted.
+
+std::string divergedName(Time now);
+// Returns the name of a snapshot of diverged contents, which is held until a person removes it.
+
+inline constexpr const char* kProbeName = "mirror-tmp";
+// The name of a temporary snapshot of the live tree, for a comparison.
+
 bool isCopyName(const std::string& name);
-bool isPartialName(const std::string& name);  // of a copy that has marked files (gaps.h)
-bool isSharedName(const std::string& name);  // of a copy or a base: another cluster may have it too
+bool isPartialName(const std::string& name);  // True for a copy that has marked files (gaps.h).
+bool isSharedName(const std::string& name);
+// True for a copy or a base, which another cluster may have too.
+
 bool isDivergedName(const std::string& name);
 std::optional<MirrorSettings> formerSettings(const std::vector<SnapshotInfo>& snapshots);
-// The first that a name has.
+// Returns the settings in the first snapshot name that has any (see baseSnapshotName()).
 
 class MirrorDirectory {
  public:
@@ -45,29 +57,37 @@ class MirrorDirectory {
   Env& env() { return root_.host().env(); }
   const Caller& user() const { return user_; }
   const HeldInode& inode() const { return inode_; }
-  const std::string& label() const { return label_; }  // for messages
+  const std::string& label() const { return label_; }  // For messages.
   DiffScope scope(uint64_t from, uint64_t to) const { return {inode_->ino, from, to, Caller()}; }
 
   struct Records {
-    std::optional<MirrorInfo> mirror;  // if this directory is one
+    std::optional<MirrorInfo> mirror;  // Set if this directory is a mirror.
     Time now;
   };
-  Task<Records> records();  // throws (denied) unless the user is an administrator
+  Task<Records> records();  // Throws (denied) unless the user is an administrator.
 
-  Task<std::vector<SnapshotInfo>> snapshots();  // root's of this very directory, newest first
-  Task<SnapshotInfo> take(std::string name, uint64_t identity = 0);  // a taken name gets a suffix
+  Task<std::vector<SnapshotInfo>> snapshots();
+  // Returns root's snapshots of this very directory, newest first.
+
+  Task<SnapshotInfo> take(std::string name, uint64_t identity = 0);
+  // A name that is taken gets a suffix.
+
   Task<SnapshotInfo> takeHeld(std::string name, uint64_t identity = 0);
   Task<void> putOnHold(SnapshotInfo snapshot);
   bool isSound(const std::vector<SnapshotInfo>& among, uint64_t identity);
-  // False: it predates a restore of the metadata, so it and the tree may have lost data (F13).
+  // Returns false if the snapshot of that identity predates a restore of the metadata, so that it
+  // and the tree may have lost data (F13).
+
   Task<bool> differ(SnapshotInfo from, SnapshotInfo to, PathChangeVisitor tell);
   Task<HeldInode> enter(SnapshotInfo snapshot);
   Task<Errno> keepingMtime(HeldInode directory, kj::Function<kj::Promise<Errno>()> change);
-  // For a change of its entries that the source has not made.
-  Task<void> remove(SnapshotInfo snapshot);  // unless it is held or in use
+  // Runs `change`, and then restores the directory's mtime. Use it for a change of the entries that
+  // the source has not made.
+
+  Task<void> remove(SnapshotInfo snapshot);  // Leaves a snapshot that is held or in use.
   Task<void> removeBases(std::vector<SnapshotInfo> among, uint64_t mirror,
                          std::vector<uint64_t> except = {});
-  // That mirror's, although they are held. except: ids.
+  // Removes the bases of that mirror, although they are held, apart from the ids in `except`.
 
  private:
   Tree root_;
@@ -77,6 +97,7 @@ class MirrorDirectory {
 };
 
 std::optional<SnapshotInfo> withIdentity(const std::vector<SnapshotInfo>& snapshots,
-                                         uint64_t identity);  // the first
+                                         uint64_t identity);
+// Returns the first copy or base that has this identity.
 
 }  // namespace dfs

@@ -1,5 +1,5 @@
 #pragma once
-// What a mirror preserves of an inode, to and from its messages.
+// Converts what a mirror preserves of an inode to and from the mirror's messages.
 //
 // Thread: the loop's. The Vfs outlives the promise.
 
@@ -15,14 +15,14 @@ namespace dfs {
 using XattrMap = std::map<std::string, std::string>;
 
 struct MirroredAttributes {
-  Attr attr;  // mode, owner, group, times and a file's size
+  Attr attr;  // Only the mode, owner, group, times and a file's size are used.
   XattrMap xattrs;
 };
 
-Task<Outcome<XattrMap>> readXattrs(Vfs& vfs, Attr of);  // all, as root
+Task<Outcome<XattrMap>> readXattrs(Vfs& vfs, Attr of);  // Reads all extended attributes, as root.
 
-// The mark of gaps.h. As stored it ends with its inode's number, so that `cp -a` makes no further marked
-// file. readXattrs() removes that ending, and omits a mark that lacks it.
+// The name of the mark of gaps.h. The stored value ends with the inode's number, so that `cp -a`
+// makes no further marked file. readXattrs() removes that ending, and omits a mark that lacks it.
 inline constexpr const char* kGapMarkName = "trusted.dfs.mirror-gap";
 std::string markEnding(InodeId ino);
 XattrMap onlyAccessAcl(XattrMap xattrs);

@@ -17,22 +17,28 @@ class InodeWriter final : public kj::Refcounted {
   InodeWriter(MirrorDirectory& directory, OpenFile file, std::string path);
 
   const HeldInode& inode() const { return inode_; }
-  const std::string& path() const { return path_; }  // for messages
+  const std::string& path() const { return path_; }  // For messages.
 
-  // These four: INVAL unless it is a regular file.
+  // These four fail with INVAL unless the inode is a regular file:
   Task<Errno> write(uint64_t offset, kj::Array<kj::byte> data);
   Task<Errno> punch(uint64_t offset, uint64_t bytes);
-  Task<Errno> cloneFrom(HeldInode inSnapshot);  // IO: it has lost blocks
-  Task<Errno> reuse(HeldInode inSnapshot, uint64_t offset, uint64_t bytes);  // as far as it reaches
+  Task<Errno> cloneFrom(HeldInode inSnapshot);  // Fails with IO if the source has lost blocks.
+  Task<Errno> reuse(HeldInode inSnapshot, uint64_t offset, uint64_t bytes);
+  // Copies the range from `inSnapshot`, as far as that file reaches.
 
-  Task<Errno> permit(MirroredAttributes wanted);  // only its owner, group, access bits and ACL
+  Task<Errno> permit(MirroredAttributes wanted);
+  // Sets only the owner, group, access bits and ACL.
+
   Task<Errno> finish(MirroredAttributes wanted);
   Task<Errno> markAsGap(std::optional<HeldInode> previous);
-  // It gets the contents and attributes of that file in a snapshot, or none, and the mark (gaps.h).
-  // Only its owner keeps access.
+  // Gives the file the contents and attributes of `previous`, a file in a snapshot, or else no
+  // contents, and sets the mark (gaps.h). Only the file's owner keeps access.
+
   Task<Errno> restrictTo(MirroredAttributes wanted);
-  // For a marked file. If the source's has another owner by now, only root keeps access.
-  Task<Errno> setXattrs(XattrMap wanted);  // it does not wait for earlier calls
+  // Call it for a marked file. If the source's file has another owner by now, only root keeps
+  // access.
+
+  Task<Errno> setXattrs(XattrMap wanted);  // Does not wait for earlier calls.
 
  private:
   Task<Errno> open();

@@ -1,5 +1,6 @@
 #pragma once
-// The messages of rpc-schema/mirror.capnp as bytes, and back (README.md has the framing). No I/O.
+// Encodes and decodes the messages of rpc-schema/mirror.capnp (README.md has the framing). It does
+// no I/O.
 //
 // Thread: any. Errors: thrown as failCommand() does; kExitUnsafe for a malformed stream.
 // Invariant: a decoded message is well-formed. Its names are single entries of a directory, and its
@@ -15,13 +16,14 @@
 
 namespace dfs {
 
-inline constexpr std::string_view kMirrorGreeting =
-    "DFS mirror 1\n";  // with the protocol's version
+inline constexpr std::string_view kMirrorGreeting = "DFS mirror 1\n";
+// The greeting includes the protocol's version.
+
 inline constexpr size_t kLocatePathBytesMax = 4096;
-inline constexpr size_t kFetchedFilesMax = 128;  // in one message
+inline constexpr size_t kFetchedFilesMax = 128;  // The limit for one message.
 
 struct StepPosition {
-  uint64_t changes = 0, block = 0, digest = 0;  // as in MirrorPosition
+  uint64_t changes = 0, block = 0, digest = 0;  // See schema::MirrorPosition.
 };
 inline StepPosition fromWire(schema::MirrorPosition::Reader from) {
   return {from.getChanges(), from.getBlock(), from.getDigest()};
@@ -50,7 +52,7 @@ class OutgoingMirrorMessage {
 
 class IncomingMirrorMessage {
  public:
-  explicit IncomingMirrorMessage(Bytes body);  // copies and checks it
+  explicit IncomingMirrorMessage(Bytes body);  // Copies and validates the message.
   KJ_DISALLOW_COPY(IncomingMirrorMessage);
 
   schema::MirrorMessage::Reader root() const { return root_; }
@@ -64,7 +66,8 @@ class IncomingMirrorMessage {
 
 class MirrorEncoder {
  public:
-  void append(schema::MirrorMessage::Reader message, std::string& stream);  // after the greeting
+  void append(schema::MirrorMessage::Reader message, std::string& stream);
+  // The caller sends kMirrorGreeting before the first message.
 
  private:
   uint64_t sequence_ = 0;
@@ -73,7 +76,7 @@ class MirrorEncoder {
 class MirrorDecoder {
  public:
   void feed(Bytes bytes);
-  kj::Own<IncomingMirrorMessage> next();  // null: it needs more bytes
+  kj::Own<IncomingMirrorMessage> next();  // Returns null if it needs more bytes.
 
  private:
   bool takeGreeting();

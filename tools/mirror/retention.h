@@ -1,5 +1,5 @@
 #pragma once
-// Which of a mirror's copies age out (E7). Pure functions.
+// Decides which of a mirror's copies age out (E7). Pure functions.
 
 #include "fuse-client/vfs/snapshots.h"
 
@@ -7,7 +7,8 @@ namespace dfs {
 
 std::vector<SnapshotInfo> surplusCopies(std::vector<SnapshotInfo> copies, uint32_t keep,
                                         int64_t reachSec);
-// copies: newest first. Leaves `keep` of them, among them the first. The oldest go, but only once
-// they are `reachSec` older than the first. Until then those go that follow another most closely.
+// Takes `copies` newest first, and returns those to remove so that `keep` remain, among them the
+// newest. The oldest are removed, but only once they are `reachSec` older than the newest. Until
+// then, it removes the copies that follow another most closely.
 
 }  // namespace dfs

@@ -12,30 +12,31 @@
 namespace dfs {
 
 struct RoundOptions {
-  std::string sourcePath;      // as the source's machine names it
-  uint64_t bytesPerSec = 0;    // 0: no limit
-  bool keepsDiverged = false;  // in a held snapshot; otherwise diverged contents are refused
-  bool restarts = false;       // an interrupted update is not continued
-  bool full = false;           // it uses no base, and compares everything
+  std::string sourcePath;      // The path as the source's machine names it.
+  uint64_t bytesPerSec = 0;    // Zero means no limit.
+  bool keepsDiverged = false;  // Diverged contents are kept in a held snapshot, instead of refused.
+  bool restarts = false;       // An interrupted update is not continued.
+  bool full = false;           // The update uses no base, and compares everything.
   MirrorRequest request = MirrorRequest::SYNC;
 
   struct NewSource {
     std::string address;
     MirrorSettings settings;
   };
-  std::optional<NewSource> newSource = {};  // for the record, once that source has agreed
+  std::optional<NewSource> newSource = {};
+  // It goes into the mirror's record once that source has agreed.
 };
 
 enum class RoundResult {
   UPDATED,
-  SKIPPED,  // transition() has no update in it
-  BLOCKED,  // its base has lost data that cannot be fetched; the next round does without one
+  SKIPPED,  // transition() includes no update.
+  BLOCKED,  // The base has lost data that cannot be fetched. The next round uses no base.
 };
 
 class MirrorRound {
-  // One update of a claimed mirror, if the table of states has one. It changes the tree only after
-  // the source has agreed. After a failure the record has the error, and the tree is the last copy
-  // again, unless a checkpoint lets the next round continue.
+  // One update of a claimed mirror, if the table of states allows it. It changes the tree only
+  // after the source has agreed. After a failure the record has the error, and the tree is the last
+  // copy again, unless a checkpoint lets the next round continue.
  public:
   MirrorRound(MirrorCopy& copy, MirrorChannel& channel, RoundOptions options,
               MirrorObserver& observer)
@@ -43,10 +44,15 @@ class MirrorRound {
   KJ_DISALLOW_COPY(MirrorRound);
 
   Task<RoundResult> run();
-  MirrorTransition transition() const { return transition_; }  // ASK_SOURCE until it has answered
-  bool hasAskedToStart() const { return hasAskedToStart_; }    // the source may hold a snapshot
-  const MirrorGaps& gaps() const { return gaps_; }             // that the update has left
-  bool hasResumed() const { return hasResumed_; }  // then the copy is as old as that update
+  MirrorTransition transition() const { return transition_; }
+  // The action is ASK_SOURCE until the source has answered.
+
+  bool hasAskedToStart() const { return hasAskedToStart_; }
+  // If true, the source may hold a snapshot for this round.
+
+  const MirrorGaps& gaps() const { return gaps_; }  // Returns the gaps that the update has left.
+  bool hasResumed() const { return hasResumed_; }
+  // If true, the copy is as old as the interrupted update that was resumed.
 
  private:
   using Welcome = schema::MirrorMessage::Welcome::Reader;
@@ -54,11 +60,17 @@ class MirrorRound {
   Task<RoundResult> converse();
   Task<SourceKind> kindOfSource(Welcome welcome, std::vector<uint64_t> offered);
   Task<RoundResult> update(Welcome welcome, std::optional<MirrorUpdate> interrupted);
-  Task<bool> checkDivergence(Welcome welcome);  // true: it has diverged, and may follow
+  Task<bool> checkDivergence(Welcome welcome);
+  // Returns true if the mirror has diverged, and may follow the source anyway.
+
   Task<MirrorUpdate> start(uint64_t base, std::optional<MirrorUpdate> interrupted);
   Task<void> accept();
-  Task<MirrorUpdate> receiveSteps(MirrorUpdate update);  // returns it as of its last checkpoint
-  Task<MirrorUpdate> fillGaps(MirrorUpdate update);      // likewise
+  Task<MirrorUpdate> receiveSteps(MirrorUpdate update);
+  // Returns the update as of its last checkpoint.
+
+  Task<MirrorUpdate> fillGaps(MirrorUpdate update);
+  // Also returns the update as of its last checkpoint.
+
   Task<void> confirm();
   Task<void> cleanUp(kj::Exception failure);
 
@@ -75,14 +87,15 @@ class MirrorRound {
 struct MirrorGreeting {
   uint64_t mirror = 0;
   MirrorCopy::Offer offer = {};
-  uint64_t pending = 0;  // the identity of an interrupted update
+  uint64_t pending = 0;  // The identity of the snapshot of an interrupted update.
   bool isDemoted = false;
 };
 Task<kj::Own<IncomingMirrorMessage>> greetSource(MirrorChannel& channel, RoundOptions options,
-                                                 MirrorGreeting greeting);  // returns its welcome
+                                                 MirrorGreeting greeting);
+// Returns the source's welcome message.
 
-SourceKind plainKindOf(
-    schema::MirrorMessage::Welcome::Reader welcome);  // for any but a demoted one
+SourceKind plainKindOf(schema::MirrorMessage::Welcome::Reader welcome);
+// Returns the kind of the source as any mirror but a demoted one sees it.
 
 Task<void> forgetAtSource(MirrorChannel& channel, uint64_t mirror, RoundOptions options);
 

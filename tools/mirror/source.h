@@ -1,6 +1,6 @@
 #pragma once
-// The sender's side of a connection: `dfs mirror serve`. It reads one directory, and changes nothing
-// but the snapshots that it takes of that for mirrors (E7).
+// The sender's side of a connection: `dfs mirror serve`. It reads one directory, and changes
+// nothing but the snapshots that it takes of that directory for mirrors (E7).
 //
 // Thread: the loop's. The directory and the channel outlive the promise.
 
@@ -11,6 +11,7 @@ namespace dfs {
 
 Task<bool> serveMirror(MirrorDirectory& directory, MirrorChannel& channel,
                        StepOptions options = {});
-// The receiver must ask for the directory by its label. False: it has failed, and has said why on the channel.
+// The receiver must ask for the directory by its label. Returns false after a failure, whose reason
+// it has sent on the channel.
 
 }  // namespace dfs

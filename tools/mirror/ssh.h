@@ -10,16 +10,18 @@
 namespace dfs {
 
 struct SourceAddress {
-  std::string user, host, port;  // the first and the last may be empty
-  std::string path;              // absolute
+  std::string user, host, port;  // `user` and `port` may be empty.
+  std::string path;              // An absolute path.
 };
 
 SourceAddress parseSource(const std::string& url);
-// ssh://[USER@]HOST[:PORT]/PATH; throws (usage). No part can be taken for an option of ssh.
+// Parses ssh://[USER@]HOST[:PORT]/PATH, or throws (usage). No part of the result can be mistaken
+// for an option of ssh.
+
 std::vector<std::string> sshArguments(const SourceAddress& source, bool mayPrompt);
 
 class SshConnection {
-  // $DFS_SSH, a shell command, replaces `ssh`. Destroying this ends the process.
+  // If $DFS_SSH is set, that shell command replaces `ssh`. The destructor kills the process.
  public:
   SshConnection(Clock& clock, kj::LowLevelAsyncIoProvider& provider, const SourceAddress& source,
                 bool mayPrompt);
@@ -35,7 +37,7 @@ class SshConnection {
   Clock& clock_;
   pid_t pid_ = 0;
   kj::Own<kj::AsyncIoStream> stream_, errors_;
-  std::string errorText_;  // the end of its standard error
+  std::string errorText_;  // The end of the process's standard error.
   kj::Promise<void> readingErrors_ = nullptr;
   kj::Own<MirrorChannel> channel_;
 };

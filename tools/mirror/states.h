@@ -7,11 +7,11 @@
 namespace dfs {
 
 enum class MirrorState {
-  ORDINARY,    // it is no mirror
-  EMPTY,       // it has no complete copy yet
-  COPY,        // the tree is its last copy
-  INCOMPLETE,  // the tree has part of an update
-  DEMOTED,     // the tree is sealed with its own contents
+  ORDINARY,    // The directory is not a mirror.
+  EMPTY,       // The mirror has no complete copy yet.
+  COPY,        // The tree equals the last copy.
+  INCOMPLETE,  // The tree has part of an update.
+  DEMOTED,     // The tree is sealed (read-only) with its own contents.
 };
 
 enum class MirrorRequest { ADD, SYNC, DEMOTE, PROMOTE, PROMOTE_PLANNED, REMOVE };
@@ -21,29 +21,31 @@ enum class SourceKind {
   UNREACHED,
   WRITABLE,
   DEMOTED,
-  EMPTY,   // a mirror without a complete copy
-  MIRROR,  // any other
+  EMPTY,   // A mirror without a complete copy.
+  MIRROR,  // Any other mirror.
   // Only a demoted directory tells these apart:
-  CONTAINED,  // sealed, and with nothing that the directory lacks
-  UNRELATED,  // a mirror without a common snapshot, which may follow the directory through another
+  CONTAINED,  // The source is sealed, and has nothing that the directory lacks.
+  UNRELATED,  // A mirror without a common snapshot. It may follow the directory indirectly.
 };
 
 enum class MirrorAction { ASK_SOURCE, REFUSE, SEAL, WAIT, UPDATE, UNSEAL, UPDATE_AND_UNSEAL };
 
 struct MirrorTransition {
   MirrorAction action = MirrorAction::ASK_SOURCE;
-  std::optional<MirrorState> next = {};  // after a success; none: the state stays
-  int exitCode = 0;                      // of a refusal
-  const char* remark = nullptr;          // why it is refused, or what may be missing
+  std::optional<MirrorState> next = {};
+  // The state after a success. If it is not set, the state stays.
+
+  int exitCode = 0;              // The exit code of a refusal.
+  const char* remark = nullptr;  // Why the request is refused, or what may be missing.
 };
 
 MirrorState stateOf(const std::optional<MirrorInfo>& record);
 
 MirrorTransition transitionOf(MirrorState state, MirrorRequest request,
                               SourceKind source = SourceKind::UNASKED);
-// ASK_SOURCE only if the source is UNASKED.
+// The action is ASK_SOURCE only if `source` is UNASKED.
 
 MirrorTransition unlessRefused(MirrorTransition transition, const std::string& path);
-// Throws a refusal as failCommand() does.
+// Returns `transition`, or throws as failCommand() does if it is a refusal.
 
 }  // namespace dfs

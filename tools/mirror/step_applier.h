@@ -2,7 +2,8 @@
 // Applies steps to a mirror's tree (E8). Names change in order; contents and attributes follow in
 // the background.
 //
-// Thread: the loop's. Owner: the round; it outlives its promises, one at a time.
+// Thread: the loop's.
+// Owner: the round. The applier outlives its promises, of which one runs at a time.
 // Errors: thrown as failCommand() does; kExitUnsafe if a step does not fit the tree.
 // Invariants:
 //   1. Whatever the steps are, it changes only inodes of the tree and those that it has created.
@@ -24,25 +25,39 @@ class StepApplier {
  public:
   StepApplier(MirrorDirectory& directory, std::optional<HeldInode> base, uint64_t update,
               uint64_t cloneSource = 0);
-  // base: the top of a snapshot that has the very inodes of the tree; none: an empty tree.
-  // update: the same in each run of one update, and in no other. cloneSource: a snapshot.
+  // `base` is the top of a snapshot that has the very inodes of the tree, and is not set for an
+  // empty tree. `update` is an id that is the same in each run of one update, and differs between
+  // updates. `cloneSource` is the id of the snapshot from which clone steps take their contents.
+
   KJ_DISALLOW_COPY(StepApplier);
 
   void replace(HeldInode snapshot);
-  // For an update without a base: it may reuse the data of that snapshot, and keeps directories.
-  void keepPreviousFrom(HeldInode lastCopy) { previous_.emplace(directory_, kj::mv(lastCopy)); }
-  // For new files that the source cannot read.
-  Task<void> clear();                 // before an update without a base, but not if it is continued
-  void resume() { moved_.addAll(); }  // what the interrupted run has moved is not known
-  Task<void> apply(schema::MirrorStep::Reader step);  // which lives until then
-  Task<void> sync();
-  Task<void> finish();  // removes what is still parked, converts what has moved, and syncs
-  Task<bool> settle();
-  // After a failure: waits for the rest. False: a call has timed out, and may yet take effect.
+  // Prepares an update without a base, which may then reuse the data of `snapshot`, and keeps
+  // directories.
 
-  bool hasMarkedFiles() const { return hasMarkedFiles_; }  // it has seen or made a mark (gaps.h)
+  void keepPreviousFrom(HeldInode lastCopy) { previous_.emplace(directory_, kj::mv(lastCopy)); }
+  // A new file that the source cannot read gets the contents that its path has in `lastCopy`.
+
+  Task<void> clear();
+  // Call it before an update without a base, unless that update is being continued.
+
+  void resume() { moved_.addAll(); }
+  // Treats all files as moved, since it is not known which ones the interrupted run has moved.
+
+  Task<void> apply(schema::MirrorStep::Reader step);  // REQUIRES: `step` outlives the promise.
+  Task<void> sync();
+  Task<void> finish();  // Syncs, removes what is still parked, and converts the moved files.
+  Task<bool> settle();
+  // Call it after a failure, to wait for the remaining background work. Returns false if a call has
+  // timed out, and so may yet take effect.
+
+  bool hasMarkedFiles() const { return hasMarkedFiles_; }
+  // Returns true if the applier has seen or set the mark of a gap (gaps.h).
+
   bool hasCreatedInodes() const { return hasCreatedInodes_; }
-  const std::set<InodeId>& lostFiles() const { return lostFiles_; }  // they could not be cloned
+  const std::set<InodeId>& lostFiles() const { return lostFiles_; }
+  // Returns the files that could not be cloned, because their data is lost.
+
   std::string currentPath() const { return open_.empty() ? "" : open_.back()->path(); }
 
  private:
@@ -69,7 +84,9 @@ class StepApplier {
   Task<std::optional<HeldInode>> previousVersion();
 
   InodeWriter& current();
-  std::string newEntryPath(const std::string& name);  // in current()
+  std::string newEntryPath(const std::string& name);
+  // Returns the path of a new entry in current().
+
   kj::Promise<Outcome<HeldInode>> lookUp(const HeldInode& parent, const std::string& name);
   Task<void> inBackground(kj::Promise<Errno> work, size_t bytes = 0);
   Task<void> awaitOldest();
@@ -81,7 +98,7 @@ class StepApplier {
   BaseLocator located_;
   Parking parking_;
   MovedFiles moved_{directory_};
-  std::optional<BaseLocator> replaced_;  // these two after replace()
+  std::optional<BaseLocator> replaced_;  // replace() sets this and stale_.
   std::optional<StaleDirectories> stale_;
   std::optional<BaseLocator> previous_;
   LossCheck losses_{vfs_};

@@ -19,10 +19,11 @@ Task<Integrity> readIntegrity(MirrorDirectory& directory, uint64_t snapshot, Dif
 
 Task<MirrorBatch> readBlockChanges(MirrorDirectory& directory, DiffScope scope,
                                    std::optional<DiffName> from, DiffName to, uint64_t index);
-// A unit of zeros is a hole, as for SEEK_HOLE. from: none if the file is new.
+// Returns the steps for one block. A unit of zeros counts as a hole, as for SEEK_HOLE. `from` is
+// not set if the file is new.
 
 Task<MirrorBatch> compareBlock(MirrorDirectory& directory, uint64_t snapshot, DiffName name,
                                uint64_t index, MirrorAsker& asker, std::string path);
-// The same for a new file, of which the receiver may have a version at that path.
+// Like readBlockChanges(), for a new file of which the receiver may have a version at `path`.
 
 }  // namespace dfs

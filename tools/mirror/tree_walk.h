@@ -9,6 +9,7 @@ namespace dfs {
 
 using EntryVisitor = kj::Function<kj::Promise<Errno>(const Spot& spot, const std::string& path)>;
 Task<Errno> visitAllBelow(Tree& tree, HeldInode top, EntryVisitor visit);
-// Many entries at once. path: as in TreeIterator. The visitor may remove any entry but a directory.
+// Visits many entries at once. `path` has the same form as in TreeIterator. The visitor may remove
+// any entry but a directory.
 
 }  // namespace dfs

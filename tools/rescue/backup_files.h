@@ -1,7 +1,7 @@
 #pragma once
-// Backups of the names as files of this machine: which of them to take.
+// Chooses among the metadata backups that are files on this machine.
 //
-// Thread: main's. Failures are those of a command.
+// Thread: main's. Errors: thrown as failCommand() does.
 
 #include "nameserver/backup/dump.h"
 
@@ -12,13 +12,14 @@ struct BackupFile {
   DumpInfo info;
 
   kj::FdInputStream open() const;
-  std::string text() const;  // for a person
+  std::string text() const;  // Describes the backup for a person.
 };
 
 BackupFile findBackup(const std::vector<std::string>& paths, kj::WaitScope& scope);
-// One file; or the newest that is whole in these directories: those of stores, or a --backup-dir. Newer ones that are damaged are named on
-// stderr.
+// `paths` names one backup file, or else directories of stores or a --backup-dir, in which it finds
+// the newest intact backup. Newer backups that are damaged are named on stderr.
 
-void requireEmptyDirectory(const std::string& path);  // or none; `lost+found` may be there
+void requireEmptyDirectory(const std::string& path);
+// Throws unless the directory is empty or missing. It may contain `lost+found`.
 
 }  // namespace dfs

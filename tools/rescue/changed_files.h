@@ -1,5 +1,5 @@
 #pragma once
-// Lists the files of a loaded backup whose blocks were written after it (H7).
+// Lists the files of a loaded backup whose blocks were written after the backup (H7).
 //
 // Thread: main's, outside the loop.
 
@@ -18,7 +18,8 @@ inline constexpr const char* kOverwrittenInSnapshot =
 
 void listChangedFiles(Env& env, kj::WaitScope& scope, Kv& names,
                       const std::vector<std::string>& paths);
-// On stdout. Reads those of `paths` that are directories of stopped stores, asks the other stores at
-// the addresses in the backup, and names those that it could not check. Changes nothing.
+// Prints the list on stdout, and changes nothing. It reads those of `paths` that are directories of
+// stopped stores, asks the other stores at the addresses in the backup, and names the stores that
+// it could not check.
 
 }  // namespace dfs

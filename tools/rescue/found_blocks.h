@@ -1,6 +1,7 @@
 #pragma once
-// The blocks on the disks of stores that do not run: of each the newest copy, and where a unit of that is bad, another's.
-// The fragments of one manifest count as a copy of the version from which they were made.
+// Reads blocks from the disks of stopped stores. It takes the newest copy of each block, and takes
+// a unit that is bad there from another copy. The fragments of one manifest count as a copy of the
+// version from which they were made.
 //
 // Thread: main's, outside the loop. Owner: a rescue; the directories outlive it.
 
@@ -10,47 +11,50 @@
 namespace dfs {
 
 struct FoundBlock {
-  std::vector<kj::byte> bytes;  // zeros where nothing could be read
-  enum Doubt {
-    NONE,
-    MAY_BE_OLDER,
-    SHORT,
-    DAMAGED,
-    UNDECODABLE,
-    MISSING
-  } doubt = NONE;  // the worst
+  std::vector<kj::byte> bytes;  // Has zeros where nothing could be read.
+  enum Doubt { NONE, MAY_BE_OLDER, SHORT, DAMAGED, UNDECODABLE, MISSING } doubt = NONE;
+  // `doubt` is the worst that applies.
 };
 
 class FoundBlocks {
  public:
   explicit FoundBlocks(kj::WaitScope& scope) : scope_(scope) {}
 
-  Uuid add(Env& store);  // its cluster. Throws with a sentence if it cannot be opened
+  Uuid add(Env& store);
+  // Adds a store, and returns the id of its cluster. Throws with a message for the user if the
+  // store cannot be opened.
+
   void judgeBy(View view, bool isLast);
-  // A copy on a store that did not serve in it may be older. Unless it is the last one, a chain may have moved to any other store since.
+  // Sets the cluster view by which copies are judged: a copy on a store that did not serve in
+  // `view` may be outdated. Unless `isLast` says that this was the cluster's last view, a chain may
+  // have moved to any other store since.
 
   FoundBlock read(BlockId block, uint32_t bytesMax);
-  StoredBlock newest(BlockId block);  // all zero if there is none
+  StoredBlock newest(BlockId block);  // Returns all zeros if no store has the block.
   bool has(const Uuid& store) const;
-  kj::Maybe<BlockId> after(BlockId block);  // the next that any store has
+  kj::Maybe<BlockId> after(BlockId block);  // Returns the next block that any store has.
 
  private:
   struct Copy {
     BlockStore* store;
     StoredBlock state;
     bool served;
-    std::optional<FragmentSet> cold = {};  // then the bytes come from these, and not from `store`
-    BlockVersion contents() const;         // equal only for equal bytes
+    std::optional<FragmentSet> cold = {};
+    // If it is set, the bytes come from these fragments, and not from `store`.
+
+    BlockVersion contents() const;  // Two copies have equal results only if they have equal bytes.
   };
-  std::vector<Copy> recordsOf(BlockId block);  // replicas and manifests
-  std::vector<Copy> copiesOf(BlockId block);  // the newest first
+  std::vector<Copy> recordsOf(BlockId block);  // Returns the replicas and manifests.
+  std::vector<Copy> copiesOf(BlockId block);   // Returns the newest copy first.
   bool served(const Uuid& store, ChainId chain) const;
-  bool isSealed(const FragmentSet& set) const;  // so it was not overwritten (Z9)
+  bool isSealed(const FragmentSet& set) const;
+  // Returns true if enough fragments are sealed to show that the block was not overwritten (Z9).
+
   bool readInto(FoundBlock& found, const Copy& copy, BlockId block, uint32_t offset,
                 uint32_t bytes);
   UnitSet readUnits(FoundBlock& found, const Copy& copy, BlockId block, const UnitSet& wanted);
   UnitSet decodeUnits(FoundBlock& found, const FragmentSet& set, const UnitSet& wanted);
-  // Both return those that they have filled in.
+  // Both return the units that they have filled in.
 
   kj::WaitScope& scope_;
   std::vector<std::pair<Uuid, kj::Own<BlockStore>>> stores_;

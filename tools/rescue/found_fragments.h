@@ -1,6 +1,7 @@
 #pragma once
-// The fragments of cold blocks on the disks of stores that do not run, and their decoding (Z9).
-// It remembers only under which keys each store keeps a chain's (storaged/cold/fragment_store.h).
+// Finds and decodes the fragments of cold blocks on the disks of stopped stores (Z9). It remembers
+// only the ranges of keys under which each store keeps a chain's fragments
+// (storaged/cold/fragment_store.h).
 //
 // Thread: main's, outside the loop. Owner: FoundBlocks; the stores outlive it.
 // Errors: none. What cannot be read counts as absent.
@@ -10,7 +11,7 @@
 namespace dfs {
 
 struct FragmentSet {
-  // All that were found of one manifest. A position may occur several times.
+  // All fragments that were found for one manifest. A position may occur several times.
   struct Fragment {
     Uuid holder;
     BlockStore* store;
@@ -24,7 +25,7 @@ struct FragmentSet {
 
 struct DecodedBlock {
   std::vector<kj::byte> bytes;
-  UnitSet good;  // they match the manifest; the others are zeros
+  UnitSet good;  // The units that match the manifest. The others are zeros.
 };
 
 DecodedBlock decodeFragments(const FragmentSet& set, kj::WaitScope& scope);
@@ -33,14 +34,14 @@ class FoundFragments {
  public:
   void add(const Uuid& uuid, BlockStore& store);
 
-  std::map<uint64_t, FragmentSet> setsOf(BlockId block) const;  // by the id of the manifest
-  kj::Maybe<BlockId> after(BlockId block) const;                // the next that has any
+  std::map<uint64_t, FragmentSet> setsOf(BlockId block) const;  // By the id of the manifest.
+  kj::Maybe<BlockId> after(BlockId block) const;  // Returns the next block with any fragment.
 
  private:
-  struct KeyRange {  // of one position on one store
+  struct KeyRange {  // The keys of one stripe position on one store.
     Uuid holder;
     BlockStore* store;
-    ChainId number;  // in place of the block's chain
+    ChainId number;  // The number that these keys have in place of the block's chain.
   };
   std::multimap<ChainId, KeyRange> ranges_;
 };

@@ -16,6 +16,6 @@ using FragmentVisitor = std::function<void(schema::FragmentState::Reader)>;
 
 Task<void> listFragments(Env& env, schema::StoreAdmin::Client store, uint64_t answerMs,
                          FragmentVisitor visit);
-// `env` outlives it. answerMs: for each page.
+// `env` outlives the promise. `answerMs` is the timeout for each page.
 
 }  // namespace dfs

@@ -1,7 +1,8 @@
 #pragma once
-// Gives a secure cluster's loaded backup the authority that backups leave out (A2), and this machine a key for it.
+// Gives a secure cluster's loaded backup the certificate authority that backups leave out (A2), and
+// gives this machine a key for the cluster.
 //
-// Thread: main's. Failures are those of a command.
+// Thread: main's. Errors: thrown as failCommand() does.
 
 #include "nameserver/backup/dump.h"
 #include "tools/rescue/rescue.h"
@@ -10,14 +11,17 @@ namespace dfs {
 
 bool isSecureCluster(const DumpInfo& backup, const std::vector<std::string>& paths,
                      const LoadOptions& options);
-// Also one that was converted after the backup, as the options, this machine's key or a store among `paths` show.
+// Also returns true for a cluster that was made secure after the backup, if the options, this
+// machine's key or a store among `paths` show that.
 
 std::string secretForBackup(const DumpInfo& backup, const LoadOptions& options);
-// A new one, or that of the recovery phrase. Throws (denied) if the phrase is another cluster's, or known to be outdated: a revoked
-// server may know that one.
+// Returns a new secret, or the secret in the recovery phrase. Throws (denied) if the phrase is
+// another cluster's, or is known to be outdated, since a revoked server may know an outdated
+// phrase.
 
 void restoreKeys(Env& env, kj::WaitScope& scope, const std::string& secret, bool isNew,
                  const std::vector<std::string>& paths);
-// Takes over the revocations of the stores among `paths` (A12). REQUIRES: loadNames() has filled env.disk.
+// Takes over the revocations of the stores among `paths` (A12).
+// REQUIRES: loadNames() has filled env.disk.
 
 }  // namespace dfs

@@ -1,8 +1,10 @@
 #pragma once
-// A daemon's data directory, to be opened by the daemon's own code without a byte of it changing: what a start writes, replaying its log,
-// stays in memory. So the disk may be mounted read-only, or be about to fail.
+// Lets a daemon's own code open its data directory without changing a byte of it. Whatever the
+// start writes, as when it replays its log, stays in memory. So the disk may be mounted read-only,
+// or be about to fail.
 //
-// Thread: the loop's; reads block it. Owner: a rescue; outlives what was opened on it.
+// Thread: the loop's. Reads block the loop.
+// Owner: a rescue. The object outlives whatever was opened on it.
 
 #include "common/base/env.h"
 
@@ -13,7 +15,9 @@ namespace dfs {
 class UntouchedDirectory {
  public:
   UntouchedDirectory(Env& host, const std::string& path);
-  // Throws a command's failure if it is not there, or a daemon is at work in it; none can start there while this lives.
+  // Throws as failCommand() does if the directory is missing, or a daemon is running in it. No
+  // daemon can start there while this object lives.
+
   KJ_DISALLOW_COPY(UntouchedDirectory);
 
   const std::string& path() const { return path_; }

@@ -1,8 +1,9 @@
 #pragma once
-// Which entries of the trash make up what was deleted last.
+// Decides which entries of the trash make up the last deletion.
 //
-// A tree goes name by name, and may follow other deletions without a pause: git removes its lock files
-// a millisecond before `rm -r` starts. So this goes by the deleting process where that is known.
+// A tree is deleted name by name, and may follow other deletions without a pause: git removes its
+// lock files a millisecond before `rm -r` starts. So this goes by the deleting process where that
+// is known.
 //
 // Thread: any. A pure function.
 
@@ -11,6 +12,6 @@
 namespace dfs {
 
 void keepLastRemoval(std::vector<Trash::Item>& newestFirst);
-// Leaves at least one of any, and their order.
+// Erases the other entries, and keeps the order. A list that is not empty keeps at least one entry.
 
 }  // namespace dfs

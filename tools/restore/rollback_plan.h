@@ -25,15 +25,17 @@ struct Removal {
   bool isDirectory = false;
   bool isOthers = false;
   bool predatesSnapshot = false;
-  bool stays = false;  // in a finished plan: a directory of which only `entries` go
+  bool stays = false;
+  // In a finished plan, this marks a directory of which only `entries` are removed.
+
   std::vector<Removal> entries = {};
 };
 
 struct LinkGroup {
-  // Names that can share an inode.
-  InodeId quota;  // the nearest
+  // Identifies a group of names that can share an inode.
+  InodeId quota;  // The nearest directory with a quota.
   StoragePolicy policy;
-  InodeId origin;  // the inode in the snapshot
+  InodeId origin;                                      // The inode in the snapshot.
   auto operator<=>(const LinkGroup&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
@@ -41,28 +43,36 @@ struct RollbackStep {
   // An entry of the snapshot that is restored, or a directory on the way to changes.
   std::string name;
   bool isDirectory = false;
-  bool restores = true;  // false: a directory whose own attributes are right, apart from times
-  InodeId present = {};  // the directory that is reused, or the file that is replaced in one step
+  bool restores = true;  // False for a directory whose own attributes are right, apart from times.
+  InodeId present = {};  // The directory that is reused, or the file that is replaced in one step.
   LinkGroup group = {};
   Time created = {};
-  std::optional<Removal> displaced = {};  // anything else that has its name, and goes first
+  std::optional<Removal> displaced = {};
+  // Any other entry that has this name. It is removed first.
+
   std::vector<RollbackStep> steps = {};
-  std::vector<Removal> removals = {};  // its entries that the snapshot lacks
-  AddedAccess added = {};              // of a reused directory: withheld while it has newer files
-  bool keepsEntries = false;  // something stays below it that the snapshot lacks
+  std::vector<Removal> removals = {};  // The directory's entries that the snapshot lacks.
+  AddedAccess added = {};
+  // The access that the rollback adds to a reused directory. It is withheld while the directory has
+  // newer files.
+
+  bool keepsEntries = false;  // Something that the snapshot lacks stays below the directory.
 };
 
 struct RollbackPlan {
-  std::optional<RollbackStep> top;                // none: there is nothing to do
-  std::multimap<LinkGroup, InodeId> linkTargets;  // matching files that had several names
-  bool complete = true;                           // the result will equal the snapshot
+  std::optional<RollbackStep> top;  // Not set if there is nothing to do.
+  std::multimap<LinkGroup, InodeId> linkTargets;
+  // The existing files that match the snapshot, and had several names in it.
+
+  bool complete = true;  // The result will equal the snapshot.
 };
 
 Task<Outcome<RollbackPlan>> planRollback(Tree& tree, HeldInode from, std::optional<HeldInode> to,
                                          std::optional<Time> taken, Descent& descent,
                                          TreeObserver& observer);
-// taken: the snapshot's time, if known. What cannot be restored is noted in the descent, and the
-// observer is told what is kept. NOT_DIR; kRedirected: `to` is another user's directory, and not
-// empty, or an unrelated one with other users' files. QUOTA: the result would not fit.
+// `taken` is the snapshot's time, if known. What cannot be restored is noted in `descent`, and the
+// observer is told what is kept. Fails with NOT_DIR unless `from` and `to` are directories. Fails
+// with kRedirected if `to` is another user's directory and not empty, or is an unrelated directory
+// with other users' files. Fails with QUOTA if the result would not fit.
 
 }  // namespace dfs

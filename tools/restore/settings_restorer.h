@@ -2,7 +2,7 @@
 // Gives restored directories the storage policies, quotas and snapshot schedules of those that they
 // replace (F8).
 //
-// Thread: the loop's. Owner: a restore; it outlives its promise, and so does the tree.
+// Thread: the loop's. Owner: a restore. The object and the tree outlive the object's promise.
 // Invariant: a setting that a directory has already is never changed.
 
 #include "fuse-client/paths/recursive.h"
@@ -15,8 +15,8 @@ namespace dfs {
 class SettingsRestorer {
  public:
   struct Note {
-    std::string path;  // as the observer was told
-    std::string text;  // ASCII, for a person
+    std::string path;  // The path that the TreeObserver was given.
+    std::string text;  // An ASCII message for a person.
     bool lost;
   };
   enum class Mode { APPLY, PREVIEW };
@@ -25,13 +25,17 @@ class SettingsRestorer {
 
   void add(Successor directory) { directories_.push_back(kj::mv(directory)); }
   kj::Promise<void> prepare(Successor directory);
-  // Before its contents, which have to be written under its policy. run() reports the result.
+  // Restores the directory's policy. Call it before the contents are restored, since they have to
+  // be written under that policy. run() reports the result.
+
   Task<std::vector<Note>> run(Mode mode);
-  // After the contents are back. Says what it has set, and what is or may be gone.
+  // Call it after the contents are restored. Returns notes on what it has set, and on what is or
+  // may be lost.
 
  private:
   Task<Outcome<DirectorySettings>> restorePolicy(Successor directory, Mode mode);
   // Returns the former directory's settings. Only the first call for a directory does anything.
+
   Task<Errno> restore(Successor directory, Mode mode);
   Task<Errno> setSchedule(InodeId directory, SnapshotSchedule schedule);
   void note(const Successor& directory, const std::string& what, Mode mode, Errno err,
@@ -39,7 +43,7 @@ class SettingsRestorer {
 
   Tree& tree_;
   std::vector<Successor> directories_;
-  std::map<InodeId, DirectorySettings> prepared_;  // by the successor
+  std::map<InodeId, DirectorySettings> prepared_;  // By the inode of the new directory.
   std::vector<Note> notes_;
 };
 

@@ -1,5 +1,5 @@
 #pragma once
-// Whether a rollback stays within the quotas in and above its target.
+// Checks whether a rollback stays within the quotas in and above its target.
 //
 // Thread: the loop's. The tree outlives the promise. It walks the snapshot once.
 
@@ -8,6 +8,6 @@
 namespace dfs {
 
 Task<Errno> checkSnapshotFits(Tree& tree, HeldInode from, HeldInode to);
-// QUOTA: with the contents of `from` in place of its own, `to` would exceed one.
+// Fails with QUOTA if `to` would exceed a quota with the contents of `from` in place of its own.
 
 }  // namespace dfs

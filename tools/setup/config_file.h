@@ -19,7 +19,7 @@ class ConfigFile {
   // Keys are written as in the file. All values are text: a list has commas, a flag is "true".
  public:
   ConfigFile(std::string role, const std::string& stem);
-  // Reads STEM.toml if it is there. Throws (usage) if its program would refuse it.
+  // Reads STEM.toml if it exists. Throws (usage) if the program that it configures would refuse it.
 
   const std::string& path() const { return path_; }
   bool exists() const { return exists_; }
@@ -27,16 +27,20 @@ class ConfigFile {
   std::vector<std::string> list(const std::string& key) const;
 
   void suggest(const std::string& key, const std::string& value);
-  // For a new file only.
+  // Sets a value, but only if the file does not exist yet.
+
   void require(const std::string& key, const std::string& value, const std::string& option);
-  // The user has asked for this value by `option`. Throws (usage) if the file exists and says something else.
+  // Sets a value that the user has asked for by `option`. Throws (usage) if the file exists and
+  // says something else.
 
   void write(Rollback& rollback);
-  // Unless it exists.
+  // Creates the file, unless it exists.
+
   void change(const std::string& key, const std::string& value, Rollback& rollback);
   // Rewrites one line of the file. An empty value removes the setting.
+
   void disable(Rollback& rollback);
-  // Renames it to PATH.removed.
+  // Renames the file to PATH.removed.
 
  private:
   void check() const;

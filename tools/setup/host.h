@@ -11,22 +11,24 @@
 namespace dfs {
 
 void rewriteFile(const std::string& path, const std::string& text);
-// Atomically; through a symbolic link, and with the mode that the file has.
+// Replaces the file atomically. It follows a symbolic link, and keeps the file's mode.
 
 std::vector<std::string> entriesOf(const std::string& directory);
-// Sorted names, without lost+found. None if the directory is missing.
+// Returns the sorted names, without lost+found, or no names if the directory is missing.
 
 void mustRun(const std::vector<std::string>& argv, const std::string& failure);
-// Throws with `failure` and the program's last line unless it succeeds.
+// Runs a program. Unless that succeeds, it throws with `failure` and the program's last line.
 
 std::string ownAddress(const std::string& peer);
-// The IP address ("192.0.2.1", "[2001:db8::1]") at which other machines most likely reach this one: the source of the route to `peer`
-// (HOST:PORT, may be empty), else the one that the host name stands for, else one of the interface with the default route, else any.
-// Empty if there is only loopback. No packet is sent to `peer`.
+// Returns the IP address ("192.0.2.1", "[2001:db8::1]") at which other machines most likely reach
+// this one. That is the source address of the route to `peer` (HOST:PORT, may be empty), else the
+// address that the host name resolves to, else an address of the interface with the default route,
+// else any. Among these fallbacks, container bridges come last, and IPv4 comes before IPv6. The
+// result is empty if there is only loopback. No packet is sent to `peer`.
 
 bool isCalledFromElsewhere(const std::string& port);
-// Another machine has a TCP connection to this port.
+// Returns true if another machine has a TCP connection to this port.
 
-std::string joined(const std::vector<std::string>& list);  // with commas
+std::string joined(const std::vector<std::string>& list);  // Joins the items with commas.
 
 }  // namespace dfs

@@ -23,18 +23,22 @@ class KnownCluster {
   explicit KnownCluster(Probe& probe) : probe_(probe) {}
 
   void askAt(std::vector<std::string> addresses) { addresses_ = std::move(addresses); }
-  const std::vector<std::string>& addresses() const {
-    return addresses_;
-  }  // and the members', once known
+  const std::vector<std::string>& addresses() const { return addresses_; }
+  // Returns the addresses given to askAt(), and those of the members once they are known.
 
   bool refresh();
-  // False: no leader answered, and the last report stays. True invalidates pointers into it.
-  bool hasAnswered() const { return hasAnswered_; }  // any name server, leader or not
+  // Returns false if no leader answered, in which case the last report stays. A successful call
+  // invalidates pointers into the report.
+
+  bool hasAnswered() const { return hasAnswered_; }
+  // Returns true if any name server has answered, whether it leads or not.
+
   const ClusterReport* operator->() const { return &report_; }
 
   std::vector<std::string> memberAddresses() const;
   const ListedDaemon* memberLike(const Daemon& nameServer) const;
-  // The member with its name or address, which it would replace.
+  // Returns the member that has the name or address of `nameServer`, and that `nameServer` would
+  // therefore replace.
 
  private:
   Probe& probe_;

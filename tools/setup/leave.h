@@ -4,7 +4,8 @@
 // Thread: main's. Errors: those of common/program/command_failure.h.
 // Invariants:
 //   1. No data directory is deleted.
-//   2. Settings go after what they describe, so a repeated run completes an interrupted one.
+//   2. Settings are removed after what they describe, so a repeated run completes an interrupted
+//      one.
 
 namespace dfs {
 

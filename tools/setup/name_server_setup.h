@@ -1,7 +1,8 @@
 #pragma once
 // The steps of a setup that concern this machine's name server.
 //
-// Thread: main's; everything here blocks. Owner: setUpMachine(); it outlives the rollback's run.
+// Thread: main's; everything here blocks.
+// Owner: setUpMachine(). The object outlives Rollback::run().
 // Errors: those of common/program/command_failure.h.
 
 #include "tools/setup/known_cluster.h"
@@ -20,15 +21,21 @@ class NameServerSetup {
         rollback_(rollback),
         starter_(services, rollback) {}
 
-  void createCluster(const std::string& replicas, bool secure);  // replicas: empty for the default
-  void resume(const std::optional<ClusterReport>& expected);
-  // Starts it on the data that it has. Throws if that belongs to another cluster than `expected`.
-  const std::optional<ClusterReport>& own() const { return own_; }
-  // What it said when it had started. None: it does not run.
+  void createCluster(const std::string& replicas, bool secure);
+  // An empty `replicas` means the default.
 
-  // These need the leader's report.
+  void resume(const std::optional<ClusterReport>& expected);
+  // Starts the name server on the data that it has. Throws if that data belongs to another cluster
+  // than `expected`.
+
+  const std::optional<ClusterReport>& own() const { return own_; }
+  // Returns what the name server reported once it had started, or nothing if it does not run.
+
+  // These need the leader's report:
   bool isLeftOut() const { return own_ && ownMember() == nullptr; }
-  void retire(bool joinsAgain);  // one that is left out
+  void retire(bool joinsAgain);
+  // Stops a name server that isLeftOut() of the group, and moves its data aside.
+
   void joinGroup();
 
  private:

@@ -1,7 +1,8 @@
 #pragma once
 // The checks of a setup that involve daemons or the cluster. They change nothing.
 //
-// Thread: main's; everything here blocks. Owner: setUpMachine(). Each check throws with a sentence that says what to do.
+// Thread: main's; everything here blocks. Owner: setUpMachine().
+// Each check throws with a message that says what to do.
 
 #include "tools/setup/known_cluster.h"
 #include "tools/setup/services.h"
@@ -25,18 +26,23 @@ class Preflight {
         cluster_(cluster) {}
 
   void checkMachine(std::optional<ClusterReport> given);
-  // given: the probe's last answer, from the host of `dfs join HOST`.
-  void askGivenHost();  // with an invitation, once the machine has its key
-  const std::optional<ClusterReport>& given() const { return given_; }
-  // What the host of `dfs join` has said, if it answered.
-  void throwIfDenied() const;  // by that host, or by whoever was asked last
+  // `given` is the probe's last answer, from the host of `dfs join HOST`.
 
-  // These need the leader's report.
+  void askGivenHost();  // For a join with an invitation. Call it once the machine has its key.
+  const std::optional<ClusterReport>& given() const { return given_; }
+  // Returns what the host of `dfs join` has reported, if it answered.
+
+  void throwIfDenied() const;
+  // Throws if that host, or the name server that was asked last, has denied access.
+
+  // These need the leader's report:
   void checkCluster(bool joins, bool hasNameServer);
-  // joins: this machine's name server is to join the group. hasNameServer: one runs here, with this cluster's data.
+  // `joins` means that this machine's name server is to join the group. `hasNameServer` means that
+  // one runs here, with this cluster's data.
+
   void checkMountedCluster();
   bool isOutdated(const ConfigFile& config) const;
-  // checkCluster() found that the name servers it lists are all gone.
+  // Returns true if checkCluster() found that the name servers which `config` lists are all gone.
 
  private:
   void checkGivenHost();
@@ -60,10 +66,10 @@ class Preflight {
   KnownCluster& cluster_;
 
   std::optional<ClusterReport> given_;
-  std::string refusal_;                // why there is no given_
-  std::vector<std::string> outdated_;  // paths of settings
-  std::vector<Uuid> earlierKeys_;      // the clusters for which it had one before this run
-  bool hasOwnData_ = false;            // of this cluster, and described by /etc/dfs
+  std::string refusal_;                // Why given_ is not set.
+  std::vector<std::string> outdated_;  // The paths of the outdated configuration files.
+  std::vector<Uuid> earlierKeys_;  // The clusters for which this machine had a key before this run.
+  bool hasOwnData_ = false;        // The machine has data of this cluster that /etc/dfs describes.
 };
 
 [[noreturn]] void refuseForeign(const std::string& what);

@@ -1,5 +1,6 @@
 #pragma once
-// What a setup asks of name servers, of the network and of a store's disk. Every call ends within seconds.
+// What a setup asks of name servers, of the network and of a store's disk. Every call ends within
+// seconds.
 //
 // Thread: main's, which has no other loop. Owner: setUpMachine().
 
@@ -22,31 +23,34 @@ struct ListedDaemon {
   std::string name;
   std::vector<std::string> addresses;
   bool online = false;
-  uint64_t member = 0;     // of a name server
-  Uuid uuid = {};          // of a store
-  uint32_t node = 0;       // of a store
-  bool lost = false;       // of a store: another has taken its place
-  bool resyncing = false;  // of a name server
-  // Of a store:
+  uint64_t member = 0;     // Only for a name server.
+  Uuid uuid = {};          // Only for a store.
+  uint32_t node = 0;       // Only for a store.
+  bool lost = false;       // Another store has taken this store's place.
+  bool resyncing = false;  // Only for a name server.
+
+  // Only for a store:
   std::string host = {};
   bool drained = false;
-  std::string moving = {};        // progress, for people
-  bool stuck = false;             // all that is left to move
-  std::string storageClass = {};  // empty: not known
+  std::string moving = {};        // The progress of moving its data, as text for people.
+  bool stuck = false;             // All chains that have yet to move are stuck.
+  std::string storageClass = {};  // Empty if it is not known.
 };
 
 struct ClusterReport {
-  // As one name server sees it.
+  // The cluster as one name server sees it.
   Uuid cluster;
   uint32_t leap = 0;
   uint64_t self = 1;
   SecurityMode security = SecurityMode::OPEN;
-  bool serving = false;  // it is the leader; only then the rest is known
+  bool serving = false;
+  // That name server is the leader. Only then are the following fields known.
+
   std::vector<ListedDaemon> nameServers;
   std::vector<ListedDaemon> stores;
-  std::set<std::string> storesApart;  // each cannot reach some other store
+  std::set<std::string> storesApart;  // The stores that cannot reach some other store.
   bool hasChains = false;
-  bool isReplicating = false;  // chains are getting replicas that they lack
+  bool isReplicating = false;  // Chains are getting replicas that they lack.
   uint32_t replicas = 1;
   uint32_t voters = 1;
   uint32_t tolerates = 0;
@@ -58,12 +62,15 @@ class Probe {
 
   std::optional<ClusterReport> askMember(const std::string& address);
   std::optional<ClusterReport> askCluster(const std::vector<std::string>& addresses);
-  // The leader, or if there is none any member. A restricted client learns only the name servers' names and addresses.
+  // Asks the leader, or any member if there is no leader. A restricted client learns only the name
+  // servers' names and addresses.
+
   const std::string& lastError() const { return lastError_; }
-  // Why one of these two, or canCall(), has failed last.
+  // Returns why askMember(), askCluster() or canCall() has failed last.
 
   kj::AsyncIoContext& io() { return io_; }
-  Env& env() { return real_.env; }  // authenticates as a machine of the cluster that was asked last
+  Env& env() { return real_.env; }
+  // The Env authenticates as a machine of the cluster that was asked last.
 
   bool canCall(const std::vector<std::string>& addresses);
   void checkPortFree(const std::string& listen);
@@ -71,15 +78,19 @@ class Probe {
   // Listens for a moment, and throws unless a connection to `advertised` arrives here.
 
   bool storeServes(const std::string& address);
-  void introduce(const std::string& member, const std::vector<std::string>& others);  // if it can
+  void introduce(const std::string& member, const std::vector<std::string>& others);
+  // Tells `member` at which addresses the other members may be now. Failures are ignored.
+
   bool reservePlace(const std::vector<std::string>& cluster, const std::string& name,
-                    uint32_t membersMax);  // false only if the leader refuses
+                    uint32_t membersMax);
+  // Reserves a place in the group for a name server that is about to join. Returns false only if
+  // the leader refuses.
 
   std::string removeMember(const std::vector<std::string>& cluster, uint64_t member,
                            bool planOnly = false);
   std::string orderStore(const std::vector<std::string>& cluster, uint32_t node,
                          schema::Admin::Order order, bool planOnly = false);
-  // Both return the leader's text, or throw it if that refuses.
+  // Both return the leader's message, or throw it if the leader refuses.
 
   View view(const std::vector<std::string>& cluster);
 
@@ -88,7 +99,7 @@ class Probe {
     Uuid cluster;
   };
   Identity identityOfStore(const std::string& data);
-  // Zero if there is none. The store may be running.
+  // Returns zero ids if the directory holds no store. The store may be running.
 
  private:
   ClusterReport stateAt(capnp::Capability::Client door);
@@ -100,7 +111,7 @@ class Probe {
   kj::AsyncIoContext io_;
   RealEnv real_;
   kj::Own<Network> plainNetwork_;
-  Env plain_;  // for checks of the network alone
+  Env plain_;  // An Env without authentication, for checks of the network alone.
   std::string lastError_;
 };
 

@@ -17,7 +17,7 @@ class Retirement {
              const Filter& isItsMember);
 
   bool isEmpty() const { return stores_.empty() && members_.empty(); }
-  void plan();  // throws (unsafe) if the cluster cannot do without them
+  void plan();  // Prints the plan. Throws (unsafe) if the cluster cannot do without these daemons.
   void run();
 
  private:
@@ -30,10 +30,12 @@ class Retirement {
   std::vector<ListedDaemon> stores_, members_;
 };
 
-std::vector<std::string> withRemembered(std::vector<std::string> nameservers);  // of their group
-void awaitLeader(Probe& probe, KnownCluster& cluster);  // throws (unreachable, denied)
+std::vector<std::string> withRemembered(std::vector<std::string> nameservers);
+// Adds the addresses that this machine remembers for the group of these name servers.
+
+void awaitLeader(Probe& probe, KnownCluster& cluster);  // Throws (unreachable or denied).
 void removeMachine(const std::vector<std::string>& nameservers, const std::string& name,
                    bool planOnly);
-// `dfs machine remove`: this, and the machine's key.
+// Implements `dfs machine remove`: runs a Retirement, and revokes the machine's key.
 
 }  // namespace dfs

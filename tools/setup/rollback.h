@@ -16,20 +16,24 @@ class Rollback {
   void add(std::function<void()> undo) { steps_.push_back(std::move(undo)); }
 
   void makeDirectories(const std::string& directory);
-  // Like mkdir -p.
+  // Works like mkdir -p, and records how to undo that.
+
   void keepFile(const std::string& path);
-  // Call it before the file is written, changed or removed.
+  // Records the file's present state. Call it before the file is written, changed or removed.
+
   void keepEmpty(const std::string& directory);
-  // Call it before a daemon fills the directory. REQUIRES: it is missing, or holds no data.
+  // Makes the rollback empty the directory again. Call it before a daemon fills the directory.
+  // REQUIRES: the directory is missing, or holds no data.
 
   std::string run();
-  // Newest first. Stops at a step that fails, because earlier ones rely on it. Returns what to tell the user; empty without steps.
+  // Undoes the steps, newest first. It stops at one that fails, because the earlier ones rely on
+  // it. Returns a message for the user, which is empty if there were no steps.
 
  private:
   std::vector<std::function<void()>> steps_;
 };
 
 bool waitUntil(uint32_t limitMs, const std::function<bool()>& condition);
-// Polls. False when the time is over. Throws if interrupted.
+// Polls `condition`. Returns false after `limitMs`, and throws if the command is interrupted.
 
 }  // namespace dfs

@@ -1,7 +1,9 @@
 #pragma once
-// The steps of a setup that concern a secure cluster: this machine's key and role, and what `dfs init` prints for the next machines.
+// The steps of a setup that concern a secure cluster: this machine's key and role, and the
+// instructions for the next machines that `dfs init` prints.
 //
-// Thread: main's; everything here blocks. Owner: setUpMachine(). Errors: those of common/program/command_failure.h.
+// Thread: main's; everything here blocks. Owner: setUpMachine().
+// Errors: those of common/program/command_failure.h.
 
 #include "common/status/security.h"
 #include "tools/setup/known_cluster.h"
@@ -11,7 +13,8 @@ namespace dfs {
 class SecurityClient;
 
 SetupRequest fittedToRole(SetupRequest request, const std::optional<ClusterReport>& given);
-// A client, by its invitation or by its key for the given cluster, runs no daemons. Throws (denied) if the request asks for one.
+// Removes the daemons from the request if this machine is a client, according to its invitation or
+// to its key for the given cluster. Throws (denied) if a client's request asks for a daemon.
 
 class SecuritySetup {
  public:
@@ -19,15 +22,23 @@ class SecuritySetup {
       : request_(request), probe_(probe), cluster_(cluster) {}
 
   void enroll(const std::string& mountPoint);
-  // With the request's invitation. A mount there that uses an earlier key is unmounted: its session and its root belong to that key.
+  // Gets a key with the request's invitation. A mount at `mountPoint` that uses an earlier key is
+  // unmounted, because its session and its root belong to that key.
 
-  // These need the leader's report.
-  void applyName();        // of --name, to a server that has its key already
+  // These need the leader's report:
+  void applyName();  // Applies --name to a server that has its key already.
   void findPredecessors(const std::string& store);
-  // Other keys of this machine's name that have a store so called. REQUIRES: it has not started here yet.
-  void retirePredecessors();  // revokes those that nothing uses, and reports other namesakes
-  void checkMode() const;  // `dfs init` leaves no cluster open unless it was told to
-  void convertEmbedded();  // if the request asks for it; the daemons are running
+  // Finds the other keys with this machine's name that have a store called `store`.
+  // REQUIRES: that store has not started here yet.
+
+  void retirePredecessors();
+  // Revokes those of these keys that nothing uses, and reports other keys with the same name.
+
+  void checkMode() const;  // Throws if `dfs init` would leave the cluster open without --open.
+  void convertEmbedded();
+  // Makes an adopted embedded cluster secure, if the request asks for that. REQUIRES: the daemons
+  // are running.
+
   bool isSecure() const { return converted_ || cluster_->security != SecurityMode::OPEN; }
   void printPhrase(bool created);
   void printNextStep();

@@ -1,7 +1,8 @@
 #pragma once
 // Starts the daemons of a setup, waits for them and reports each step.
 //
-// Thread: main's; everything here blocks. Owner: setUpMachine(). Errors: those of common/program/command_failure.h.
+// Thread: main's; everything here blocks. Owner: setUpMachine().
+// Errors: those of common/program/command_failure.h.
 
 #include "tools/setup/services.h"
 
@@ -9,7 +10,8 @@
 
 namespace dfs {
 
-inline constexpr uint32_t kCallWaitMs = 10'000;  // until the cluster calls a new daemon
+inline constexpr uint32_t kCallWaitMs = 10'000;
+// How long to wait for the cluster to connect to a new daemon.
 
 class DaemonStarter {
  public:
@@ -17,9 +19,12 @@ class DaemonStarter {
       : services_(services), rollback_(rollback) {}
 
   bool start(const Daemon& daemon, bool stopOnFailure);
-  // False: it runs already. stopOnFailure: the rollback stops it, so `daemon` must outlive that.
+  // Returns false if the daemon runs already. With `stopOnFailure` the rollback stops it, so
+  // `daemon` must outlive the rollback.
+
   void await(const Daemon& daemon, const std::string& failure, const std::function<bool()>& done);
-  // Throws if the daemon exits, or with `failure` after a minute without progress.
+  // Waits until `done` returns true. Throws if the daemon exits, or with `failure` after a minute
+  // without progress.
 
  private:
   Services& services_;

@@ -15,28 +15,28 @@ namespace dfs {
 enum class LoadGrouping { PROGRAM, USER, MACHINE };
 
 struct LoadRow {
-  // Rates per second. What the grouping sums over is empty.
+  // The rates are per second. The fields that the grouping sums over are empty.
   std::string machine;
   std::optional<uint32_t> uid;
   std::string program;
   double operations = 0, bytesRead = 0, bytesWritten = 0;
-  double calls = 0;  // to the name server; only by machine
-  LoadCounts userLimit = {}, machineLimit = {};  // 0: not limited
+  double calls = 0;  // Calls to the name server. Only the grouping by machine has them.
+  LoadCounts userLimit = {}, machineLimit = {};  // Zero means no limit.
 };
 
 struct LoadView {
   LoadGrouping grouping;
-  std::vector<LoadRow> rows;  // the busiest first
-  uint64_t omitted = 0;       // clients that are less busy than all others
+  std::vector<LoadRow> rows;  // The busiest comes first.
+  uint64_t omitted = 0;  // How many clients are left out, being less busy than all listed ones.
 };
 
 LoadView viewOfLoad(const status::ClusterLoad& load, LoadGrouping grouping,
                     std::optional<uint32_t> onlyUid);
-// onlyUid: nothing of other users is in it.
+// With `onlyUid`, the result has nothing about other users.
 
 using UserNamer = std::function<std::string(uint32_t uid)>;
 std::string loadText(const LoadView& view, const UserNamer& nameOfUser, size_t rowsMax);
-std::string loadJson(const LoadView& view, const UserNamer& nameOfUser);  // one line
+std::string loadJson(const LoadView& view, const UserNamer& nameOfUser);  // Returns one line.
 nlohmann::ordered_json limitsJson(const LimitListing& listing, const UserNamer& nameOfUser);
 
 }  // namespace dfs

@@ -11,22 +11,24 @@ namespace dfs {
 
 struct ListedLock {
   uint64_t ino;
-  std::string path;  // empty: the file was removed
+  std::string path;  // Empty if the file was removed.
   std::string host, mount;
   int64_t pid;
   std::string call, kind;
   uint64_t start;
-  std::optional<uint64_t> end;  // none: to the end of the file, however far
+  std::optional<uint64_t> end;  // Not set if the lock reaches to the end of the file, however far.
   bool waiting;
   std::string since;
   std::optional<uint32_t> uid;  // It is absent if the mount has not named a user.
   uint64_t session, owner;
 };
 
-std::vector<ListedLock> listedLocks(
-    capnp::List<schema::Admin::Lock>::Reader locks);  // of one answer
-std::string lockRangeText(const ListedLock& lock);    // "all", "0-99"
+std::vector<ListedLock> listedLocks(capnp::List<schema::Admin::Lock>::Reader locks);
+// Converts the locks of one answer of Admin.locks.
+
+std::string lockRangeText(const ListedLock& lock);  // "all", "0-99"
 std::string locksJson(const std::vector<ListedLock>& locks, const UserNamer& nameOfUser,
-                      bool more = false);  // one line. more: these are not all
+                      bool more = false);
+// Returns one line. `more` means that the list is incomplete.
 
 }  // namespace dfs

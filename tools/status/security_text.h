@@ -7,10 +7,10 @@
 
 namespace dfs {
 
-std::string securityText(const status::Security& security);  // dfs security status
-std::string machineTable(const status::Security& security);  // dfs machine ls
+std::string securityText(const status::Security& security);  // The output of `dfs security status`.
+std::string machineTable(const status::Security& security);  // The output of `dfs machine ls`.
 
 std::string restrictionsText(const Restrictions& restrictions);
-// "only /projects/x, read-only"; empty if there are none.
+// Returns a text like "only /projects/x, read-only", or an empty one without restrictions.
 
 }  // namespace dfs

@@ -8,9 +8,10 @@
 
 namespace dfs {
 
-std::string nodeTable(const std::vector<status::Store>& stores);   // dfs node ls
-std::string scrubTable(const std::vector<status::Store>& stores);  // dfs scrub status
+std::string nodeTable(const std::vector<status::Store>& stores);   // The output of `dfs node ls`.
+std::string scrubTable(const std::vector<status::Store>& stores);  // For `dfs scrub status`.
 
-const char* memberStateText(MemberState state);  // of a store in a chain: "resyncing"
+const char* memberStateText(MemberState state);
+// Describes the state of a store in a chain, like "resyncing".
 
 }  // namespace dfs

@@ -11,16 +11,18 @@
 
 namespace dfs {
 
-std::optional<struct stat> regularFileAt(const std::string& path);  // a link is not followed
+std::optional<struct stat> regularFileAt(const std::string& path);  // Does not follow a link.
 
 int mayReplaceLocal(const std::string& path, const struct stat& old);
 
 int inheritLocalRights(int fd, const std::string& path, const struct stat& old,
                        std::optional<uint32_t> mode);
-// Gives the open file the old one's owner, group, mode and access list, and those extended
-// attributes that this user can copy. mode: as in Finishing. EPERM: he cannot give it that owner or group.
+// Gives the open file the old file's owner, group, mode and ACL, and those extended attributes that
+// this user can copy. `mode` has the meaning of Finishing::mode. Fails with EPERM if the user
+// cannot give the file that owner or group.
 
 int overwriteLocal(int fd, const std::string& path);
-// Copies the open file's contents into the old one and syncs it. A failure leaves that incomplete.
+// Copies the open file's contents into the old file at `path`, and syncs that. A failure leaves the
+// old file incomplete.
 
 }  // namespace dfs

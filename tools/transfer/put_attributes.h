@@ -1,7 +1,8 @@
 #pragma once
 // What `dfs put -p` keeps of a local file beside its contents, as `cp -a` does.
 //
-// Thread: the loop's; readXattrs() blocks, so it runs on a pool's. The arguments outlive the promise.
+// Thread: the loop's, except that readXattrs() blocks, and so runs on a worker thread. The
+// arguments outlive the promise.
 
 #include "tools/transfer/remote.h"
 
@@ -12,20 +13,24 @@
 
 namespace dfs {
 
-using LocalXattrs = std::map<std::string, std::string>;  // ACLs among them
+using LocalXattrs = std::map<std::string, std::string>;  // They include the ACLs.
 
-LocalXattrs readXattrs(int fd);  // but those of this machine's policy or file system
+LocalXattrs readXattrs(int fd);
+// Omits the SELinux label, and the system.* attributes other than ACLs, which belong to this
+// machine.
 
 struct LocalAttributes {
   struct stat info;
   LocalXattrs xattrs;
-  uint32_t narrowedMode;  // for a copy that cannot have the same group or ACL (paths/rights.h)
+  uint32_t narrowedMode;
+  // The mode for a copy that cannot have the same group or ACL (paths/rights.h).
 };
 
 Task<Attr> preserveAttributes(Remote& remote, Progress& progress, InodeId ino, std::string path,
                               LocalAttributes from);
-// Owner and group where the user may give them, extended attributes, mode and times; ACLs if the
-// group is the same. Says what the cluster refuses to root. Throws other errors, as said of `path`.
-// REQUIRES: this command has made the inode.
+// Sets the owner and group where the user may give them, the extended attributes, the mode and the
+// times. It sets ACLs only if the group is the same. It prints what the cluster refuses to root,
+// and throws other errors with `path` in the message.
+// REQUIRES: this command has created the inode.
 
 }  // namespace dfs

@@ -8,34 +8,37 @@
 namespace dfs::gateway {
 
 struct Validators {
-  std::string etag;  // with its quotes
-  int64_t modified;  // seconds since 1970
-  bool dateIsWeak = false;  // other contents may have had the same date
+  std::string etag;         // Includes the quotes.
+  int64_t modified;         // In seconds since 1970.
+  bool dateIsWeak = false;  // Other contents may have had the same date.
 };
 
 enum class Verdict { GO_ON, NOT_MODIFIED, FAILED };
 Verdict judge(const Fields& fields, const std::optional<Validators>& current, bool reading);
-// If-Match, If-Unmodified-Since, If-None-Match, If-Modified-Since. No `current`: nothing is there.
+// Evaluates If-Match, If-Unmodified-Since, If-None-Match and If-Modified-Since. `current` is not
+// set if the resource does not exist.
 
 struct ByteRange {
   uint64_t from;
-  uint64_t end;  // one past the last byte
+  uint64_t end;  // One past the last byte.
   bool operator==(const ByteRange&) const = default;
 };
 std::optional<std::vector<ByteRange>> rangesOf(const Fields& fields, const Validators& current,
                                                uint64_t size);
-// Range and If-Range. Empty: none lies within the file. Nothing: send the whole, as also for ranges
-// that are malformed, more than 64, or together longer than the file.
+// Evaluates Range and If-Range. An empty list means that no range lies within the file. No value
+// means that the whole file is to be sent. That is also the result if the ranges are malformed,
+// more than 64, or together longer than the file.
 
 struct IfTerm {
   bool negated = false;
-  bool isEtag = false;  // else a lock token
+  bool isEtag = false;  // If false, `value` is a lock token.
   std::string value;
 };
 struct IfList {
-  std::string url;            // empty: the request's own
-  std::vector<IfTerm> terms;  // all must hold
+  std::string url;            // Empty means the request's own URL.
+  std::vector<IfTerm> terms;  // All terms must hold.
 };
-std::vector<IfList> parseIf(std::string_view value);  // one list must hold. Refuses with 400
+std::vector<IfList> parseIf(std::string_view value);
+// The header holds if any one of the lists does. Refuses (400) a malformed header.
 
 }  // namespace dfs::gateway

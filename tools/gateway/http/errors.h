@@ -1,5 +1,5 @@
 #pragma once
-// The file system's errors as refusals.
+// Translates the file system's errors into HTTP errors (refusal.h).
 //
 // Thread: the loop's.
 
@@ -9,11 +9,13 @@
 
 namespace dfs::gateway {
 
-Refusal refusalOf(Errno err);  // IO, which is also how a wait for servers ends, is 503
-[[noreturn]] void refuse(Errno err);
-Refusal refusalFor(const kj::Exception& failure);  // logs one that is no refusal
+Refusal refusalOf(Errno err);
+// IO, which is also the result of a timeout while waiting for servers, becomes 503.
 
-// must(): the value, or a refusal.
+[[noreturn]] void refuse(Errno err);
+Refusal refusalFor(const kj::Exception& failure);  // Logs the failure unless it is a Refusal.
+
+// must() returns the value of a successful result, and throws a Refusal for an error.
 inline void must(Errno err) {
   if (err != Errno::OK) refuse(err);
 }

@@ -15,19 +15,21 @@ namespace dfs::gateway {
 class Exchange final : public kj::Refcounted, private Input {
  public:
   Exchange(MHD_Connection* connection, Signal& resumed, const char* method, std::string url);
-  // resumed: tells the server to run the library again.
+  // The exchange wakes `resumed` to make the server run libmicrohttpd again.
 
   Request& request() { return request_; }
-  void checkHeader(std::string_view version);  // refuses one that is too long or ambiguous
+  void checkHeader(std::string_view version);  // Refuses a header that is too long or ambiguous.
   void respond(Response response);
 
-  // --- from the server
-  MHD_Result proceed(const char* data, size_t& bytes);  // leaves in `bytes` what it has not taken
-  void tick();                                          // each second
+  // The server calls these:
+  MHD_Result proceed(const char* data, size_t& bytes);
+  // Leaves in `bytes` the number of bytes that it has not consumed.
+
+  void tick();  // Called each second.
   void resume();
   bool isExpendable() const { return response_ && request_.slot.get() == nullptr; }
-  void cutOff();  // before the library closes a connection whose response may be unfinished
-  void ended();   // the connection is no longer this request's
+  void cutOff();  // Called before the library closes a connection whose response may be unfinished.
+  void ended();   // Called when the connection no longer belongs to this request.
 
  private:
   enum class Stage { HEADER, BODY, COMPLETE };
@@ -44,30 +46,36 @@ class Exchange final : public kj::Refcounted, private Input {
   void fetchPiece();
   void setResetsOnClose(bool resets);
 
-  MHD_Connection* connection_;  // null once it has ended
+  MHD_Connection* connection_;  // Null once the request has ended.
   Signal& resumed_;
   Request request_;
   Stage stage_ = Stage::HEADER;
   bool suspended_ = false;
   bool badField_ = false;
-  bool knowsChunks_ = true;     // not HTTP/1.0, where the close ends a body of unknown length
-  bool resetsOnClose_ = false;  // amid such a body; also if this process is killed
-  bool framed_ = false;         // it is certain where the body ends
-  unsigned waitedSec_ = 0;      // for the next bytes of the body; once answered, for its end
+  bool knowsChunks_ = true;
+  // False for HTTP/1.0, where closing the connection ends a body of unknown length.
+
+  bool resetsOnClose_ = false;
+  // Set during such a body, so that a close resets the connection, even if this process is killed.
+
+  bool framed_ = false;  // It is certain where the request's body ends.
+  unsigned waitedSec_ = 0;
+  // The time spent waiting for the next bytes of the body or, once there is a response, for its
+  // end.
 
   kj::Own<kj::PromiseFulfiller<size_t>> reader_;
   kj::ArrayPtr<kj::byte> into_;
   size_t filled_ = 0;
 
   std::optional<Response> response_;
-  bool interrupted_ = false;  // it was sent amid the body
+  bool interrupted_ = false;  // The response was sent while the body was still arriving.
   kj::Array<kj::byte> piece_;
   size_t given_ = 0;
-  ssize_t streamEnd_ = 0;  // libmicrohttpd's word for how it has ended
+  ssize_t streamEnd_ = 0;  // libmicrohttpd's code for how the response's stream has ended.
   kj::Promise<void> fetching_ = nullptr;
 };
 
 int socketOf(MHD_Connection* connection);
-std::string peerOf(MHD_Connection* connection);  // as Request::peer
+std::string peerOf(MHD_Connection* connection);  // Has the form of Request::peer.
 
 }  // namespace dfs::gateway

@@ -1,8 +1,9 @@
 #pragma once
 // Divides a number of slots among accounts so that none can take them all.
 //
-// Thread: the loop's. Owner: the gateway; it outlives its slots.
-// Rule: an account gets its first slot always, and at most three quarters of what the others leave.
+// Thread: the loop's. Owner: the gateway. The object outlives its slots.
+// Rule: an account always gets its first slot, and at most three quarters of the slots that the
+// other accounts leave.
 
 #include <kj/memory.h>
 
@@ -30,7 +31,8 @@ class FairShare {
     const Counts::iterator account_;
   };
 
-  kj::Own<Slot> take(const std::string& account);  // refuses (429)
+  kj::Own<Slot> take(const std::string& account);
+  // Refuses (429) if the account has used up its share.
 
  private:
   const size_t slots_;

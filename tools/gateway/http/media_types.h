@@ -1,7 +1,7 @@
 #pragma once
-// The media type of a file, by the end of its name.
+// Finds the media type of a file by the extension of its name.
 //
-// Thread: any; it does not change. Owner: the gateway.
+// Thread: any, since the object is immutable. Owner: the gateway.
 
 #include <string>
 #include <string_view>
@@ -12,7 +12,8 @@ namespace dfs::gateway {
 class MediaTypes {
  public:
   explicit MediaTypes(std::string_view table);
-  // As /etc/mime.types has it. The commonest types are known without.
+  // `table` has the format of /etc/mime.types. The commonest types are known without it.
+
   std::string of(std::string_view name) const;
 
  private:
@@ -20,6 +21,7 @@ class MediaTypes {
   std::unordered_map<std::string, std::string> byEnding_;
 };
 
-bool mayRunScripts(std::string_view type);  // if a browser shows it: HTML, SVG, any XML
+bool mayRunScripts(std::string_view type);
+// Returns true for the types in which a browser runs scripts: HTML, SVG and any XML.
 
 }  // namespace dfs::gateway

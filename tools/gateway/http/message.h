@@ -11,34 +11,38 @@
 namespace dfs::gateway {
 
 class Input {
-  // Bytes from a client. They are taken from the socket only while somebody reads.
+  // A stream of bytes from a client. They are taken from the socket only while a read is waiting.
  public:
   virtual kj::Promise<size_t> read(kj::ArrayPtr<kj::byte> into) = 0;
-  // Waits for at least one byte; 0 is the end. Refuses (400) if the body broke off, after all that
-  // had arrived was read. REQUIRES: one call at a time; `into` is not empty.
+  // Waits for at least one byte, and returns zero at the end. If the body broke off, it refuses
+  // (400) once all bytes that had arrived were read.
+  // REQUIRES: one call at a time; `into` is not empty.
 };
 
 class Output {
-  // Bytes for a client.
+  // A stream of bytes for a client.
  public:
   virtual ~Output() noexcept(false) {}
   virtual kj::Promise<kj::Array<kj::byte>> next() = 0;
-  // Called when the piece before has gone out. Empty: the end. A failure cuts the connection, so
-  // that nobody takes a part for the whole.
+  // Called when the previous piece has been sent. An empty piece ends the stream. A failure cuts
+  // the connection, so that the client cannot take a part for the whole.
 };
 
 inline constexpr unsigned kIdleSec = 60;
 
 struct Request {
   std::string method;
-  std::string url;  // as it was sent
+  std::string url;  // As the client sent it.
   Fields fields;
-  std::string peer;                // a numeric host; empty on a Unix socket
-  std::optional<uint64_t> length;  // of the body; nothing: it comes in chunks
+  std::string peer;                // An IP address. Empty on a Unix socket.
+  std::optional<uint64_t> length;  // The body's length. Not set if the body comes in chunks.
   Input* body = nullptr;
-  unsigned silenceSec = kIdleSec;  // then the body counts as broken off; a handler may lower it
+  unsigned silenceSec = kIdleSec;
+  // After this long without bytes, the body counts as broken off. A handler may lower it.
+
   kj::Own<FairShare::Slot> slot;
-  // Set by the handler. Once a request without one is answered, a full server may close its connection.
+  // The handler sets it. Once a request without a slot is answered, a full server may close its
+  // connection.
 };
 
 struct Response {
@@ -59,9 +63,9 @@ struct Response {
 
   unsigned status;
   std::vector<std::pair<std::string, std::string>> fields;
-  std::string text;                // the body, unless there is a stream
-  kj::Own<Output> stream;          // is not asked in the answer to a HEAD
-  std::optional<uint64_t> length;  // of the stream, if it is known
+  std::string text;                // The body, unless there is a stream.
+  kj::Own<Output> stream;          // It is not read in the response to a HEAD.
+  std::optional<uint64_t> length;  // The stream's length, if it is known.
 };
 
 inline constexpr const char* kTextType = "text/plain; charset=utf-8";

@@ -1,7 +1,7 @@
 #pragma once
-// The parts of a multipart/form-data body (RFC 7578), one after the other, in constant memory.
+// Reads the parts of a multipart/form-data body (RFC 7578) in order, in constant memory.
 //
-// Thread: the loop's. Owner: the request's handler. Errors: refusals (400).
+// Thread: the loop's. Owner: the request's handler. Errors: thrown as a Refusal (400).
 
 #include "common/async/task.h"
 #include "tools/gateway/http/message.h"
@@ -13,15 +13,19 @@ class Multipart final : public Input {
   Multipart(Input& body, std::string_view contentType);
 
   Task<std::optional<std::string>> nextFile();
-  // Goes to the next part that has a file name, and returns that as it was sent. Nothing: the end.
+  // Advances to the next part that has a file name, and returns that name as it was sent. Returns
+  // nothing at the end of the body.
+
   kj::Promise<size_t> read(kj::ArrayPtr<kj::byte> into) override;
-  // Of that part. It has ended only when its closing boundary has come.
+  // Reads from the current part. It reports the end only when the closing boundary has arrived.
 
  private:
   std::string_view unread() const { return {buffer_.begin() + from_, end_ - from_}; }
   Task<void> fetch();
-  Task<void> checkBoundary();   // with which the unread bytes begin
-  Task<size_t> contentBytes();  // how many of the unread bytes are the part's; 0 at its end
+  Task<void> checkBoundary();  // Checks the boundary with which the unread bytes begin.
+  Task<size_t> contentBytes();
+  // Returns how many of the unread bytes belong to the current part, or zero at its end.
+
   Task<std::optional<Fields>> nextPart();
 
   Input& body_;

@@ -1,7 +1,7 @@
 #pragma once
-// The end of a request that cannot be done: a status, and a sentence for the client.
+// An HTTP error that ends a request: a status, and a message for the client.
 //
-// It is a kj::Exception, so it passes through tasks like any other failure.
+// It is thrown as a kj::Exception, so it passes through tasks like any other failure.
 //
 // Thread: any.
 
@@ -15,11 +15,12 @@ namespace dfs::gateway {
 struct Refusal {
   unsigned status;
   std::string sentence;
-  std::string code = {};  // for a protocol that has error codes of its own; one word
+  std::string code = {};  // One word, for a protocol that has error codes of its own.
 };
 
 [[noreturn]] void refuse(unsigned status, const std::string& sentence);
 [[noreturn]] void refuse(unsigned status, const std::string& code, const std::string& sentence);
-std::optional<Refusal> refusalIn(const kj::Exception& exception);  // nothing: another failure
+std::optional<Refusal> refusalIn(const kj::Exception& exception);
+// Returns nothing if the exception is another kind of failure.
 
 }  // namespace dfs::gateway

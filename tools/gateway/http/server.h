@@ -1,7 +1,7 @@
 #pragma once
 // HTTP/1.1 with or without TLS: libmicrohttpd on the KJ loop, with handlers that may wait.
 //
-// Thread: the loop's. Owner: main(); it goes before whatever its handler uses.
+// Thread: the loop's. Owner: main(). The server is destroyed before whatever its handler uses.
 // Invariants:
 //   1. A handler runs to its end, also if its client goes away. The Request lives that long.
 //   2. No handler sees a request whose length two servers could read differently.
@@ -17,10 +17,10 @@
 namespace dfs::gateway {
 
 struct ServerOptions {
-  std::string address;          // as for listenForHttp()
-  std::string certificate;      // PEM, with its chain; empty: no TLS
-  std::string key;              // PEM
-  unsigned connectionsMax = 0;  // more wait until one ends
+  std::string address;          // In the form that listenForHttp() takes.
+  std::string certificate;      // PEM, with its chain. If it is empty, the server uses no TLS.
+  std::string key;              // PEM.
+  unsigned connectionsMax = 0;  // Further connections wait until one ends.
 };
 
 using Handler = kj::Function<kj::Promise<Response>(Request&)>;
@@ -28,16 +28,18 @@ using Handler = kj::Function<kj::Promise<Response>(Request&)>;
 class Server {
  public:
   virtual ~Server() noexcept(false) {}
-  virtual kj::StringPtr address() = 0;  // with the port that was chosen
+  virtual kj::StringPtr address() = 0;  // Includes the port that was chosen.
   virtual size_t connections() = 0;
   virtual void useCertificate(const std::string& chain, const std::string& key) = 0;
-  // For new connections. Throws with a sentence, and keeps the old one. REQUIRES: it speaks TLS.
+  // Applies to new connections. On failure it throws with a message for the user, and keeps the old
+  // certificate. REQUIRES: the server uses TLS.
+
   virtual kj::Promise<void> drain() = 0;
-  // Takes no more connections; resolves when no request is under way.
+  // Stops accepting connections, and resolves when no request is in progress.
 };
 
 kj::Own<Server> newServer(kj::UnixEventPort& port, kj::Timer& timer, ServerOptions options,
                           Handler handler);
-// Throws with a sentence if it cannot listen, or cannot use the certificate.
+// Throws with a message for the user if it cannot listen, or cannot use the certificate.
 
 }  // namespace dfs::gateway

@@ -1,5 +1,5 @@
 #pragma once
-// Names, which are bytes, in pages and URLs.
+// Escapes file names, which are arbitrary bytes, for pages and URLs.
 //
 // Thread: any; values only.
 
@@ -9,19 +9,24 @@
 namespace dfs::page {
 
 std::string escapeHtml(std::string_view bytes);
-// To be read, in an element or a quoted attribute; valid in XML too. What is no UTF-8 or cannot be
-// seen becomes \xHH, as in a terminal.
+// Escapes text for display in an element or a quoted attribute. The result is valid in XML too.
+// Bytes that are not UTF-8 or are invisible become \xHH, as in a terminal.
 
-bool isShownExactly(std::string_view bytes);  // escapeHtml() writes no \xHH for it
+bool isShownExactly(std::string_view bytes);
+// True if escapeHtml() writes no \xHH for these bytes.
 
 std::string editable(std::string_view bytes);
-// For a text field: as it is shown, but no two names look alike. A backslash that would begin an
-// escape is \x5c.
-std::string parseEditable(std::string_view text);
-// The inverse. Escapes are \x00 to \x1f, \x5c and \x7f to \xff; \x2d is four characters.
+// Escapes a name for a text field. It looks as it does on display, except that no two names look
+// alike: a backslash that would begin an escape becomes \x5c.
 
-std::string escapeUrl(std::string_view name);      // exact: all but A-Z a-z 0-9 - . _ ~ is %HH
-std::string escapeUrlPath(std::string_view path);  // the same, but "/" stays
-std::string escapeHex(std::string_view name);      // two digits for each byte
+std::string parseEditable(std::string_view text);
+// The inverse of editable(). The only escapes are \x00 to \x1f, \x5c and \x7f to \xff, so \x2d
+// stays four characters.
+
+std::string escapeUrl(std::string_view name);
+// The escaping is lossless: every byte except A-Z a-z 0-9 - . _ ~ becomes %HH.
+
+std::string escapeUrlPath(std::string_view path);  // Like escapeUrl(), but keeps "/".
+std::string escapeHex(std::string_view name);      // Writes two digits for each byte.
 
 }  // namespace dfs::page

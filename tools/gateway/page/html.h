@@ -42,22 +42,29 @@ template <typename... Parts> Html html(Html::Literal pattern, const Parts&... pa
 std::string urlOf(const std::string& path, bool directory, const std::string& at = "");
 
 Html postTo(const Context& context, const std::string& url);
-// The attributes of a form that is POSTed. It is refused once the browser has another login.
+// Returns the attributes of a form that is POSTed. The gateway refuses the form once the browser
+// has another login.
 
 Html icon(const char* name);
-Html moment(const std::string& iso);  // scripts turn it into the reader's time
-Html nameCell(const Entry& entry, const std::string& url);  // url: empty for no link
+Html moment(const std::string& iso);
+// Returns a <time> element, which scripts convert to the reader's time zone.
+
+Html nameCell(const Entry& entry, const std::string& url);  // An empty `url` gives no link.
 Html sizeCell(const Entry& entry);
 Html downloadLink(const std::string& url, const std::string& what);
 Html actionButton(const char* action, const char* symbol, const char* label,
-                  const std::string& name);  // action: of page.js
+                  const std::string& name);
+// `action` names an action of page.js.
+
 Html restoreForm(const Context& context, const std::string& path, const std::string& at,
                  const std::string& what, std::optional<Kind> replaces);
-// at: empty for what lies in the trash, or below .snap. replaces: none for the trash.
+// `at` is empty for an entry in the trash or below .snap. `replaces` is the kind of entry that the
+// restore overwrites, and is not set for the trash.
+
 Html crumbs(const Context& context, bool directory);
 
-Html fillBar(Fill fill);     // empty without a limit
-Html bytesGauge(Fill fill);  // "1.0 GiB of 10.0 GiB" and the bar
+Html fillBar(Fill fill);     // Empty if there is no limit.
+Html bytesGauge(Fill fill);  // Shows a text like "1.0 GiB of 10.0 GiB", and the bar.
 Html inodesGauge(Fill fill);
 
 using Row = std::vector<Html>;
@@ -67,11 +74,13 @@ Html textField(const char* label, const char* name, const std::string& hint,
                const std::string& value = "");
 Html hiddenField(const char* name, const std::string& value);
 // A value that would not come back exactly is sent in hexadecimal, as the field NAME-hex.
+
 Html settingsForm(const Context& context, const std::string& url, const Html& fields,
                   const char* button);
 Html removalForm(const Context& context, const std::string& url, const Html& hiddenFields,
                  const std::string& what);
-// Both are POSTed; with scripts, without leaving the page.
+// Both forms are POSTed. With scripts, that happens without leaving the page.
+
 Html settingsLink(const std::string& path);
 
 enum class Section { FILES, STATUS, LOAD, LOCKS, QUOTAS, TOKENS };

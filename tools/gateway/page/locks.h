@@ -9,6 +9,7 @@
 namespace dfs::page {
 
 std::string fileLocks(const Context& context, const std::vector<ListedLock>& locks,
-                      const UserNamer& nameOfUser, bool more);  // more: these are not all
+                      const UserNamer& nameOfUser, bool more);
+// `more` means that the list is incomplete.
 
 }  // namespace dfs::page

@@ -18,7 +18,8 @@
 //   POST /path?restore                          out of the trash, or of the snapshot in the path
 // Scripts accept text/plain, take any 2xx for success and show the body of anything else.
 //   HEAD /file
-//   PUT /file                                   with X-OC-Mtime; If-None-Match: * first, 412 if it is there
+//   PUT /file                                   with X-OC-Mtime; If-None-Match: * first, which
+//                                               gives 412 if the file exists
 //   DELETE /path                                a directory with all that is in it
 //   MKCOL /dir/                                 405 if it is there
 //   MOVE /path, COPY /path                      Destination, Overwrite: F; 412 if that is there
@@ -39,28 +40,31 @@ inline constexpr const char* kContentSecurityPolicy =
 
 inline constexpr const char* kPageTokenField = "page-token";
 
-enum class Login { UNKNOWN, VISITOR, TOKEN, COOKIE };  // how a request has named its user
+enum class Login { UNKNOWN, VISITOR, TOKEN, COOKIE };  // How a request has identified its user.
 
 struct Context {
-  std::string user;              // who is logged in; empty: nobody
-  std::string path = "/";        // what the page is about, from the user's root
-  std::string at = {};           // of a listing out of the past; empty: the present
-  bool writable = false;         // changes are offered
-  bool seesHistory = false;      // versions, deleted files and earlier times are offered
-  bool seesStatus = true;        // the status page is offered
-  std::string snapName = {};     // of a listing whose path leads through .snap/NAME
-  std::string presentPath = {};  // that path without these two
-  size_t foldersOutside = 0;     // so many, from the root on, are not in the snapshot `at`
+  std::string user;        // The user who is logged in. Empty if there is none.
+  std::string path = "/";  // What the page is about, from the user's root.
+  std::string at = {};     // The time or snapshot of a listing from history. Empty for the present.
+  bool writable = false;   // The page offers changes.
+  bool seesHistory = false;      // The page offers versions, deleted files and earlier times.
+  bool seesStatus = true;        // The page links to the status page.
+  std::string snapName = {};     // NAME, for a listing whose path leads through .snap/NAME.
+  std::string presentPath = {};  // That path without .snap/NAME.
+  size_t foldersOutside = 0;
+  // How many folders of the path, from the root on, are not in the snapshot `at`.
+
   Login login = Login::UNKNOWN;
-  std::string userName = {};  // shown instead of `user`
+  std::string userName = {};  // If set, it is shown instead of `user`.
   bool administers = false;
-  bool mayAddEntries = true;  // to the listed folder as it is at present, by its permissions
-  std::string tokenId = {};   // sent back as DFS-Page-Token by scripts, kPageTokenField by forms
+  bool mayAddEntries = true;  // The present permissions of the listed folder allow new entries.
+  std::string tokenId = {};
+  // Scripts send it back as DFS-Page-Token, and forms as kPageTokenField.
 };
 
 struct Fill {
   uint64_t used = 0;
-  uint64_t limit = 0;  // 0: none
+  uint64_t limit = 0;  // Zero means no limit.
 
   double fraction() const { return limit == 0 ? 0 : double(used) / double(limit); }
 };
@@ -74,17 +78,19 @@ struct TreeUsage {
 enum class Kind { FILE, DIRECTORY, SYMLINK, OTHER };
 
 struct EntryRights {
-  // By the permissions, whatever the token allows.
-  bool read = true, rename = true, move = true;  // whoever may rename it may delete it
-  bool isProvisional = false;                    // its access list has not been read yet
+  // What the file permissions allow, regardless of the token's rights.
+  bool read = true, rename = true, move = true;  // Whoever may rename the entry may delete it.
+  bool isProvisional = false;                    // The entry's ACL has not been read yet.
 };
 
 struct Entry {
   std::string name;
   Kind kind = Kind::FILE;
   uint64_t bytes = 0;
-  int64_t modified = 0;     // seconds since 1970, as all times here
-  uint64_t measurable = 0;  // the inode of a directory whose usage the user may see
+  int64_t modified = 0;  // In seconds since 1970, like all times here.
+  uint64_t measurable = 0;
+  // The inode number, if this is a directory whose usage the user may see.
+
   std::optional<TreeUsage> usage = {};
   uint32_t uid = 0;
   std::string owner = {};
@@ -99,26 +105,31 @@ std::string listingFoot(const Context& context, const ListingPage& page);
 
 struct PastEntry {
   Entry entry;
-  std::string at;            // a TIME at which it was there; empty: it is the present version
-  int64_t until = 0;         // when it was replaced or deleted
-  std::string by = {};       // who did that; empty: not known
-  std::string movedTo = {};  // from the user's root; empty: not moved, or hidden
-  bool mayRestore = true;    // by the permissions of its folder
+  std::string at;       // A TIME at which the entry existed. Empty for the present version.
+  int64_t until = 0;    // When it was replaced or deleted.
+  std::string by = {};  // Who replaced or deleted it. Empty if that is not known.
+  std::string movedTo = {};
+  // Its new path from the user's root. Empty if it was not moved, or that path is hidden.
+
+  bool mayRestore = true;  // The permissions of its folder allow a restore.
 };
 
 std::string versions(const Context& file, const std::vector<PastEntry>& newestFirst);
 std::string deleted(const Context& directory, const std::vector<PastEntry>& newestFirst,
-                    bool more = false);  // more: these are not all. Their names are paths "a/b"
+                    bool more = false);
+// The entries' names are paths like "a/b". `more` means that the list is incomplete.
 
 struct Snapshot {
   std::string name;
   int64_t created = 0;
-  bool inherited = false;  // taken of a parent; its sizes are not shown
+  bool inherited = false;  // It was taken of an ancestor directory, so its sizes are not shown.
   uint64_t bytes = 0, heldBytes = 0;
   bool removable = false;
   uint64_t id = 0;
-  bool shadowed = false;           // its name leads to another snapshot
-  std::string deletedFolder = {};  // its path from the user's root, if it is of one
+  bool shadowed = false;  // Its name leads to another snapshot.
+  std::string deletedFolder = {};
+  // For a snapshot of a deleted folder, that folder's path from the user's root.
+
   bool onHold = false, inUse = false;
 };
 
@@ -126,7 +137,7 @@ std::string snapshots(const Context& directory, const std::vector<Snapshot>& new
                       bool mayCreate);
 
 struct Quota {
-  std::string path;  // from the user's root
+  std::string path;  // From the user's root.
   TreeUsage usage = {};
 };
 
@@ -134,16 +145,19 @@ std::string quotas(const Context& directory, const std::vector<Quota>& fullestFi
 
 struct TrafficSample;
 std::string status(const Context& context, const std::string& json,
-                   const std::vector<TrafficSample>& traffic);  // json: of Admin.status
+                   const std::vector<TrafficSample>& traffic);
+// `json` is the report of Admin.status.
+
 std::string error(const Context& context, unsigned httpStatus, std::string_view sentence);
 
 struct Asset {
   std::string_view contentType;
-  std::string_view bytes;  // static
-  std::string_view etag;   // with its quotes
+  std::string_view bytes;  // In static storage.
+  std::string_view etag;   // Includes the quotes.
 };
 
 std::optional<Asset> asset(std::string_view name);
-// "page.css". They hold no secret and are served without a login: the page of a 401 needs them.
+// Takes a name like "page.css". Assets hold no secret and are served without a login, because the
+// page for a 401 needs them.
 
 }  // namespace dfs::page

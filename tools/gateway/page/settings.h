@@ -15,8 +15,10 @@ struct FolderSettings {
   };
 
   TreeUsage usage;
-  bool isDefault = false;  // the limits are those that its parent sets for each subdirectory
-  uint64_t eachBytes = 0, eachInodes = 0;  // those that it sets itself; 0: none
+  bool isDefault = false;  // The limits are those that the parent sets for each subdirectory.
+  uint64_t eachBytes = 0, eachInodes = 0;
+  // The limits that this directory sets for each of its subdirectories. Zero means no limit.
+
   std::vector<Schedule> schedules;
 };
 

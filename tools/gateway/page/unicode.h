@@ -9,9 +9,9 @@
 
 namespace dfs::page {
 
-locale_t utf8Locale();  // lives as long as the process
+locale_t utf8Locale();  // The result lives as long as the process.
 bool isUtf8(std::string_view bytes);
 std::u32string caseFolded(std::string_view bytes);
-// In lower case, with accents composed (NFC). Invalid bytes become U+FFFD.
+// Returns the text in lower case, with accents composed (NFC). Invalid bytes become U+FFFD.
 
 }  // namespace dfs::page

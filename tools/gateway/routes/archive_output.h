@@ -1,5 +1,5 @@
 #pragma once
-// A directory tree as an archive, read only as fast as the client takes it.
+// Streams a directory tree as an archive, and reads it only as fast as the client takes it.
 //
 // Thread: the loop's. Owner: the response; the call outlives it.
 // Invariant: nothing is left out silently. A last member, DFS-ERRORS.txt, names what could not be
@@ -15,7 +15,8 @@ class ArchiveOutput final : public Output {
  public:
   ArchiveOutput(Call& call, ArchiveFormat format, const TreeEntry& top,
                 std::vector<TreeEntry> selection);
-  // All members lie in the directory `top`. selection: of its entries; empty: all.
+  // All members lie in the directory `top`. `selection` lists the entries of `top` to include; if
+  // it is empty, all are included.
 
   kj::Promise<kj::Array<kj::byte>> next() override;
 
@@ -24,12 +25,14 @@ class ArchiveOutput final : public Output {
     std::string path;
     HeldInode directory;
     std::vector<TreeEntry> entries;
-    std::optional<DirectoryReader> reader;  // of further ones
+    std::optional<DirectoryReader> reader;  // Reads the directory's further entries.
   };
 
   Task<kj::Array<kj::byte>> produce();
   Task<void> continueFile();
-  Task<void> refill(Level& level);  // leaves no entries if the user may no longer enter it
+  Task<void> refill(Level& level);
+  // Leaves `level` without entries if the user may no longer enter the directory.
+
   Task<void> continueDirectory();
   Task<void> addMember(std::string path, HeldInode inode);
   Task<void> beginFile(std::string path, HeldInode inode);
@@ -39,8 +42,8 @@ class ArchiveOutput final : public Output {
   Call& call_;
   ArchiveWriter writer_;
   const std::string reportName_;
-  std::deque<Level> levels_;  // the innermost last
-  kj::Own<FileOutput> file_;  // null between files
+  std::deque<Level> levels_;  // The innermost directory is last.
+  kj::Own<FileOutput> file_;  // Null between files.
   kj::Own<Share> memory_;
   std::string report_;
   uint64_t omitted_ = 0;

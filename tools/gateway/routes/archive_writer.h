@@ -1,7 +1,8 @@
 #pragma once
 // Encodes an uncompressed ZIP or tar archive in pieces. The only user of libarchive.
 //
-// Thread: any one. Owner: the response; it may be dropped amid a member. Errors: exceptions.
+// Thread: any single one. Owner: the response, which may drop the writer in the middle of a member.
+// Errors: exceptions.
 // Names are stored byte for byte. ZIP marks those that are UTF-8, and uses ZIP64 where needed.
 
 #include "fuse-client/vfs/vfs.h"
@@ -21,13 +22,15 @@ class ArchiveWriter {
   KJ_DISALLOW_COPY(ArchiveWriter);
 
   void begin(const std::string& path, const Attr& attr, const std::string& linkTarget = "");
-  // A directory, a symbolic link, or a file whose attr.size bytes follow.
+  // Begins a member: a directory, a symbolic link, or a file whose attr.size bytes follow.
+
   void write(kj::ArrayPtr<const kj::byte> bytes);
   void finish();
 
   size_t pendingBytes() const { return pending_.size(); }
-  kj::Array<kj::byte> take();                        // the output since the last call
-  size_t indexBytes() const { return indexBytes_; }  // memory for ZIP's central directory
+  kj::Array<kj::byte> take();  // Returns the output since the last call.
+  size_t indexBytes() const { return indexBytes_; }
+  // Returns the memory that ZIP's central directory takes.
 
  private:
   void check(ssize_t result);

@@ -1,13 +1,14 @@
 #pragma once
-// How every kind of upload begins and ends.
+// The steps with which every kind of upload begins and ends.
 //
-// Thread: the loop's. Errors: refusals.
+// Thread: the loop's. Errors: thrown as a Refusal.
 // Invariants:
 //   1. Token, conditions and locks are checked before the body is taken, and again when the file
 //      gets its name.
-//   2. Of requests that race under one If-Match, or If-None-Match: *, one wins, whichever gateways
-//      they use: a free name is taken by link(), and a taken one is replaced under its turn.
-//      The version that was checked goes with the rename, so no mount's change is overwritten (X2).
+//   2. Of the requests that race under one If-Match, or If-None-Match: *, one wins, whichever
+//      gateways they use. A free name is taken by link(), and a taken one is replaced under the
+//      name's lock (state/turn.h). The rename carries the version that was checked, so no mount's
+//      change is overwritten (X2).
 
 #include "tools/gateway/routes/call.h"
 
@@ -16,24 +17,30 @@
 namespace dfs::gateway {
 
 Task<Spot> asRead(Call& call, Names names, Spot spot);
-// In place of a symbolic link it has what a reader of that path gets, or nothing.
+// If `spot` holds a symbolic link, returns it with the inode that a reader of that path gets, or
+// with no inode if the link leads nowhere. Other spots are returned unchanged.
 
 Task<OpenFile> admit(Call& call, Names names, uint64_t bytes = 0);
-// The file to write, without a name. bytes: its size if known, to check the quota early.
+// Returns the file to write, which has no name yet. `bytes` is its size if known, to check the
+// quota early.
 
 Task<OpenFile> admitCopy(Call& call, Names names, OpenFile& file, uint64_t bytes);
-// The same, filled with the first bytes of `file`. It shares their blocks if its policy allows that.
+// Works like admit(), and fills the new file with the first `bytes` of `file`. The two share their
+// blocks if the new file's policy allows that.
 
 struct Arrived {
   Attr attr;
   bool replaced;
 };
 struct Annotation {
-  // An extended attribute that describes the contents. The file that is replaced does not pass it on.
+  // An extended attribute that describes the contents. The new file does not inherit it from the
+  // file that it replaces.
   std::string name = {};
-  std::function<std::string(const Attr&)> valueFor = {};  // not set: the new file has none
+  std::function<std::string(const Attr&)> valueFor = {};
+  // If this is not set, the new file has no such attribute.
 };
 Task<Arrived> commit(Call& call, Names names, OpenFile& written, Annotation annotation = {});
-// Contents and name are on disk. X-OC-Mtime gives the time. REQUIRES: its writes were answered.
+// Gives the file its name, and resolves when contents and name are on disk. The header X-OC-Mtime
+// sets the mtime. REQUIRES: all writes to the file have completed.
 
 }  // namespace dfs::gateway

@@ -1,8 +1,9 @@
 #pragma once
-// The memory for bodies under way. Nobody waits for it: each transfer may have one small piece,
-// and large ones are given while there is room. Slow clients can take only half of that room.
+// Accounts for the memory of bodies in transit. No transfer waits for memory: each may have one
+// small piece, and large pieces are granted while there is room. Slow clients can take only half of
+// that room.
 //
-// Thread: the loop's. Owner: the gateway; it outlives every share, and so the Vfs.
+// Thread: the loop's. Owner: the gateway. Buffers outlives every Share, and therefore the Vfs.
 
 #include "common/base/env.h"
 #include "common/base/limits.h"
@@ -11,21 +12,23 @@ namespace dfs::gateway {
 
 inline constexpr size_t kSmallPieceBytes = 64u << 10;
 inline constexpr size_t kLargePieceBytes = kWriteBytesMax;
-inline constexpr size_t kPiecesUnderWay = 4;  // of one transfer
+inline constexpr size_t kPiecesUnderWay = 4;  // The most pieces that one transfer has in flight.
 inline constexpr size_t kLargePiecesBytesMax = 96u << 20;
-inline constexpr size_t kBufferBytesMax = 256u << 20;  // then new transfers are refused,
-inline constexpr size_t kRequestsAlwaysServed = 8;     // except to users with so few requests
+inline constexpr size_t kBufferBytesMax = 256u << 20;  // Above this, new transfers are refused.
+inline constexpr size_t kRequestsAlwaysServed = 8;
+// A user with no more requests than this is served even above kBufferBytesMax.
+
 static_assert(kLargePieceBytes <= kReadBytesMax);
 
 struct Buffers {
   size_t inSmall = 0;
   size_t inLarge = 0;
   size_t used() const { return inSmall + inLarge; }
-  void checkLoad(size_t requestsOfUser) const;  // refuses (503) above kBufferBytesMax
+  void checkLoad(size_t requestsOfUser) const;  // Refuses (503) above kBufferBytesMax.
 };
 
 class Share {
-  // Counts so many bytes as used while it lives.
+  // Counts `size` bytes as used while it lives.
  public:
   Share(size_t& used, size_t size) : bytes(size), used_(used) { used_ += bytes; }
   ~Share() { used_ -= bytes; }
@@ -37,14 +40,16 @@ class Share {
 };
 
 class Pace {
-  // The pieces of one transfer.
+  // Chooses the size of the pieces of one transfer.
  public:
   Pace(Buffers& buffers, Clock& clock);
 
-  bool roomy() const;  // it may have large pieces, and several
+  bool roomy() const;  // Returns true if the transfer may have large pieces, and several at once.
   kj::Own<Share> take(uint64_t offset, uint64_t bytesLeft);
-  // The next piece of a file: it ends at a multiple of its usual size.
-  void moved(size_t bytes);  // to or from the client
+  // Reserves the next piece of a file. The piece ends at a multiple of its usual size, unless
+  // `bytesLeft` ends it earlier.
+
+  void moved(size_t bytes);  // Records bytes that went to or came from the client.
 
  private:
   Buffers& buffers_;

@@ -1,7 +1,8 @@
 #pragma once
-// A request whose user is known: what every route begins with.
+// A request whose user is known. Every route starts from it.
 //
-// Thread: the loop's. Owner: the gateway, until the response's stream has ended. Errors: refusals.
+// Thread: the loop's. Owner: the gateway, until the response's stream has ended.
+// Errors: thrown as a Refusal.
 
 #include "tools/gateway/http/conditions.h"
 #include "tools/gateway/http/form.h"
@@ -23,12 +24,12 @@ struct Services {
   UserNames& userNames;
   DavLocks& locks;
   Buffers& buffers;
-  FairShare& connections;  // both by uid
+  FairShare& connections;  // This and `searches` are divided by uid.
   FairShare& searches;
   const MediaTypes& types;
   uint64_t patienceMs;
   uint64_t uploadLifeSec;
-  uint64_t bytesSent = 0;  // of files
+  uint64_t bytesSent = 0;  // Counts only the contents of files.
   uint64_t bytesReceived = 0;
 };
 
@@ -39,68 +40,105 @@ struct Call {
   Request& request;
   Target target;
   Identity identity;
-  std::string secret;         // of its token or login; empty: it is anonymous
-  Tree tree;                  // the identity's subtree
-  std::string at;             // ?at= as a name in .snap; empty: the present
-  std::string userName = {};  // for pages, if the identity has only ids
-  std::string accessKey = {};                            // only over S3
-  Validators (*validators)(const Attr&) = validatorsOf;  // that its conditions name
-  LastLink uploadedLink = LastLink::FOLLOW;              // KEEP: an upload replaces a symbolic link
+  std::string secret;          // The secret of its token or login. Empty for an anonymous request.
+  Tree tree;                   // The identity's subtree.
+  std::string at;              // The parameter ?at= as a name in .snap. Empty for the present.
+  std::string userName = {};   // The name to show on pages, if the identity has only ids.
+  std::string accessKey = {};  // Set only for S3.
+  Validators (*validators)(const Attr&) = validatorsOf;
+  // Computes the ETag and date against which the request's conditions are checked.
+
+  LastLink uploadedLink = LastLink::FOLLOW;
+  // With KEEP, an upload replaces a symbolic link instead of following it.
 
   std::string_view field(std::string_view name) const { return request.fields[name]; }
   bool asks(const char* key) const { return target.query.contains(key); }
   Names inCluster(const Names& names) const { return joined(identity.subtree, names); }
-  bool isReserved(const std::string& nameAtTheTop) const;  // its URL is the gateway's own
+  bool isReserved(const std::string& nameAtTheTop) const;
+  // Returns true if the gateway uses the URL of this top-level name itself.
+
   bool isInternal(const Attr& directory, const std::string& name) const;
-  // An unfinished file, or the cluster's /.dfs, also in a snapshot.
+  // Returns true for an unfinished file, and for the cluster's /.dfs, also in a snapshot.
+
   bool lists(const Attr& directory, const std::string& name) const;
-  // In the target: neither internal nor reserved.
+  // Returns true if a listing of the target shows this entry, which is neither internal nor
+  // reserved.
+
   page::Context pageContext() const;
-  Task<NamesByUid> namesForPage(std::set<uint32_t> uids);  // none for JSON, and for visitors
-  Task<bool> mayAddEntries(std::string directory);         // by its permissions; true if in doubt
-  Attr told(Attr attr) const;  // out of the past too with a number that all gateways agree on
-  bool isPast(const Spot& spot) const;  // .snap, or below it
+  Task<NamesByUid> namesForPage(std::set<uint32_t> uids);
+  // Returns no names if the response is not HTML, or the request is anonymous.
+
+  Task<bool> mayAddEntries(std::string directory);
+  // Goes by the directory's permissions, and returns true if in doubt.
+
+  Attr told(Attr attr) const;
+  // Returns `attr` as clients are to see it: an inode from history gets its original number, on
+  // which all gateways agree.
+
+  bool isPast(const Spot& spot) const;  // Returns true for .snap, and below it.
   void checkLoad() const { services.buffers.checkLoad(request.slot->heldByAccount()); }
   Pace pace() const {
     checkLoad();
     return {services.buffers, tree.host().env().clock};
   }
-  Task<std::string> readBody(size_t bytesMax);           // 413; ends with confirmLogin()
-  Task<Form> readForm(const char* knownFields);          // likewise; from the query and the body
-  std::string typedName(const std::string& text) const;  // from a page's form, \xHH is a byte
+  Task<std::string> readBody(size_t bytesMax);
+  // Refuses (413) a longer body. It calls confirmLogin() at the end.
+
+  Task<Form> readForm(const char* knownFields);
+  // Reads the fields from the query and, as readBody() does, from the body.
+
+  std::string typedName(const std::string& text) const;
+  // Decodes a typed name. If it comes from a page's form, \xHH stands for a byte.
+
   Task<void> confirmLogin();
-  // For after a wait whose length the client chooses. 401: the token or its account is gone. 403:
-  // the account has lost a group.
+  // Call it after a wait whose length the client chooses. Refuses with 401 if the token or its
+  // account is gone, and with 403 if the account has lost a group.
 
-  Caller administrator() const;  // root, on behalf of this user. 403 for other tokens
+  Caller administrator() const;
+  // Returns root, acting on behalf of this user. Refuses (403, or 401 without a token) unless the
+  // token is an administrator's.
+
   Task<HeldInode> administeredDirectory();
-  // The target, even if the user may not enter it; for its settings only. It follows no link.
-  Response changed(std::string pageUrl) const;  // 204, or for a form without scripts 303
+  // Returns the target, even if the user may not enter it, so use it only for the directory's
+  // settings. It follows no symbolic link.
 
-  kj::Promise<HeldInode> find();                 // the target, to be read
-  Task<HeldInode> readableDirectory();           // the same, if the user may list it
-  Task<HeldInode> presentDirectory();            // the same, outside history and snapshots
-  Task<Spot> existing(LastLink last);            // the target, to be changed or copied. 404
-  Task<Spot> place(Names names, LastLink last);  // to be changed or made. 409: no directory
-  kj::Promise<Spot> again(const Spot& spot);     // looked up anew
+  Response changed(std::string pageUrl) const;
+  // Returns 204, or for a form without scripts a 303 to `pageUrl`.
+
+  kj::Promise<HeldInode> find();        // Returns the target, for reading.
+  Task<HeldInode> readableDirectory();  // Like find(), for a directory that the user may list.
+  Task<HeldInode> presentDirectory();
+  // Like readableDirectory(), but refuses history and snapshots.
+
+  Task<Spot> existing(LastLink last);
+  // Returns the target, to change or copy it. Refuses (404) if it does not exist.
+
+  Task<Spot> place(Names names, LastLink last);
+  // Returns the entry to change or create. Refuses (409) if its parent directory is missing.
+
+  kj::Promise<Spot> again(const Spot& spot);  // Looks the entry up again.
   Task<Turn> turn(std::vector<std::string> subjects);
 };
 
 struct SnapPath {
-  // DIR/.snap/NAME/REST
+  // The parts of a path DIR/.snap/NAME/REST.
   std::string name;
   Names present;  // DIR/REST
 };
 std::optional<SnapPath> parseSnapPath(Names names);
 
-Task<std::string> readSmallBody(Services& services, Request& request, size_t bytesMax);  // 413
-Task<void> chargeRequest(Services& services, uint32_t uid);
-// Counts one operation, and waits for the load limits. No Turn may be held.
+Task<std::string> readSmallBody(Services& services, Request& request, size_t bytesMax);
+// Refuses (413) a body that is longer than bytesMax.
 
-bool isProbe(std::string_view name);  // healthz, readyz, metrics
+Task<void> chargeRequest(Services& services, uint32_t uid);
+// Counts one operation, and waits for the load limits. REQUIRES: the caller holds no Turn.
+
+bool isProbe(std::string_view name);  // True for healthz, readyz and metrics.
 bool wantsHtml(const Request& request);
 page::Entry entryOf(std::string name, const Attr& attr);
-void addWarning(Response& response, const std::string& text);  // DFS-Warning, unless it is empty
+void addWarning(Response& response, const std::string& text);
+// Adds the header DFS-Warning, unless `text` is empty.
+
 Response redirect(unsigned status, std::string url);
 
 }  // namespace dfs::gateway

@@ -1,8 +1,8 @@
 #pragma once
-// A body with something for each entry of a directory, made as the client takes it. The gateway's
-// own names and the parts of unfinished files are left out.
+// A response body with some text for each entry of a directory, generated as the client reads it.
+// The gateway's own names and the temporary files of unfinished uploads are left out.
 //
-// Thread: the loop's. Owner: the response. Errors: refusals.
+// Thread: the loop's. Owner: the response. Errors: thrown as a Refusal.
 
 #include "tools/gateway/routes/call.h"
 
@@ -16,7 +16,9 @@ class DirectoryOutput : public Output {
         reader_(call.tree, kj::mv(directory), DirectoryReader::Entries::WITH_SNAPSHOTS) {}
 
   static Task<Response> answer(Response head, kj::Own<DirectoryOutput> rest);
-  // The head's text comes first. A short listing is sent whole, with its length.
+  // Returns `head` with a body of its own text followed by `rest`. A short listing is sent whole,
+  // with its length.
+
   kj::Promise<kj::Array<kj::byte>> next() final;
 
  protected:

@@ -1,7 +1,7 @@
 #pragma once
-// Ranges of one version of a file, read ahead of the client as far as its pace allows.
+// Streams ranges of one version of a file, and reads ahead of the client as far as its Pace allows.
 //
-// Thread: the loop's. Owner: the response; the call outlives it. Errors: refusals.
+// Thread: the loop's. Owner: the response; the call outlives it. Errors: thrown as a Refusal.
 
 #include "fuse-client/paths/version_reader.h"
 #include "tools/gateway/routes/call.h"
@@ -11,7 +11,7 @@
 namespace dfs::gateway {
 
 struct Section {
-  // Of a body: some text, then some bytes of the file.
+  // A section of a response body: some text, then some bytes of the file.
   std::string text;
   ByteRange range;
 };
@@ -20,7 +20,7 @@ class FileOutput final : public Output {
  public:
   FileOutput(Call& call, OpenFile file, std::deque<Section> sections);
 
-  Task<void> begin();  // waits for the first piece, while a failure can still be reported
+  Task<void> begin();  // Waits for the first piece, while a failure can still be reported.
   kj::Promise<kj::Array<kj::byte>> next() override;
 
  private:
@@ -35,11 +35,13 @@ class FileOutput final : public Output {
   size_t lastBytes_ = 0;
 };
 
-std::string rangeText(ByteRange range, uint64_t size);                // for Content-Range
-Task<void> giveBody(Response& response, kj::Own<FileOutput> output);  // REQUIRES: its length is set
+std::string rangeText(ByteRange range, uint64_t size);  // Returns the value for Content-Range.
+Task<void> giveBody(Response& response, kj::Own<FileOutput> output);
+// REQUIRES: response.length is set.
 
 Task<void> retryIfChanged(Call& call, HeldInode inode,
                           kj::Function<kj::Promise<void>(HeldInode)> begin);
-// Calls `begin`, and again with fresh attributes if the file changed; kVersionTries times at most.
+// Calls `begin`, and calls it again with fresh attributes if the file has changed, at most
+// kVersionTries times in all.
 
 }  // namespace dfs::gateway

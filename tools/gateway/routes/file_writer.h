@@ -1,7 +1,9 @@
 #pragma once
-// From a client into a file, with several writes under way while the next piece arrives.
+// Copies bytes from a client into a file, with several writes in flight while the next piece
+// arrives.
 //
-// Thread: the loop's. Owner: the route; call, input and file outlive it. Errors: refusals.
+// Thread: the loop's. Owner: the route; call, input and file outlive it.
+// Errors: thrown as a Refusal.
 
 #include "tools/gateway/routes/call.h"
 
@@ -12,11 +14,11 @@ namespace dfs::gateway {
 class FileWriter {
  public:
   FileWriter(Call& call, Input& input, OpenFile& file, uint64_t offset, uint64_t endMax);
-  // endMax: an input that would make the file longer is refused (413).
+  // An input that would make the file longer than `endMax` is refused (413).
 
-  Task<bool> step();    // takes one piece. False: the input has ended, or broke off
-  Task<void> flush();   // all before offset() is written, though not synced
-  void requireWhole();  // throws why the input broke off, if it did
+  Task<bool> step();    // Copies one piece. Returns false if the input has ended, or broke off.
+  Task<void> flush();   // Resolves when all bytes before offset() are written, though not synced.
+  void requireWhole();  // If the input broke off, throws the reason.
   uint64_t offset() const { return offset_; }
 
  private:

@@ -1,5 +1,6 @@
 #pragma once
-// All JSON that the gateway writes. Names are bytes, as common/text/name_text.h has them in JSON.
+// All JSON that the gateway writes. Names are bytes, and are encoded as common/text/name_text.h
+// says.
 //
 // Thread: any; values only.
 
@@ -30,7 +31,8 @@ std::string jsonTraffic(const std::vector<page::TrafficSample>& samples);
 std::string jsonError(unsigned status, const std::string& sentence);
 
 std::string publicStatus(const std::string& adminStatus, bool withClients);
-// What a user may know of it: no paths, no addresses, and no field that is not named here.
-// withClients: also on which machines the clients are.
+// Returns the part of the status that a user may see. It has no paths, no addresses, and only the
+// fields on this function's allowlist. With `withClients`, it also shows on which machines the
+// clients are.
 
 }  // namespace dfs::gateway

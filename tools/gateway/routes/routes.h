@@ -1,7 +1,8 @@
 #pragma once
-// What answers each kind of request; dfs-http(8) lists them.
+// The handlers for each kind of request; dfs-http(8) lists the requests.
 //
-// Thread: the loop's. The call outlives the promise and the response's stream. Errors: refusals.
+// Thread: the loop's. The call outlives the promise and the response's stream.
+// Errors: thrown as a Refusal.
 // REQUIRES: a route that changes something is not called for an identity that may only read.
 
 #include "tools/gateway/routes/call.h"
@@ -11,7 +12,7 @@ namespace dfs::gateway {
 // download.cc, listing.cc, archive.cc
 Task<Response> getFile(Call& call, HeldInode inode);
 Task<Response> getListing(Call& call, HeldInode directory);
-Task<Response> getArchive(Call& call);  // also by POST, for a long selection
+Task<Response> getArchive(Call& call);  // Also serves POST, for a long selection.
 
 // upload.cc
 Task<Response> putFile(Call& call);
@@ -20,7 +21,7 @@ Task<Response> postForm(Call& call);
 // resumable.cc
 inline constexpr const char* kTusVersion = "1.0.0";
 Task<Response> beginUpload(Call& call);
-Task<Response> continueUpload(Call& call, std::string id);  // HEAD, PATCH, DELETE
+Task<Response> continueUpload(Call& call, std::string id);  // Serves HEAD, PATCH and DELETE.
 
 // names.cc
 Task<Response> makeDirectory(Call& call);
@@ -52,6 +53,7 @@ Task<Response> postSchedule(Call& call);
 
 // find.cc, tokens.cc
 Task<Response> findByName(Call& call);
-Task<Response> routeTokens(Call& call);  // any method, also for an identity that may only read
+Task<Response> routeTokens(Call& call);
+// Serves any method, also for an identity that may only read.
 
 }  // namespace dfs::gateway

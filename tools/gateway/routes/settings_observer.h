@@ -1,7 +1,8 @@
 #pragma once
 // Watches a restore or a move by copying, and gives new directories the settings of the old ones.
 //
-// Thread: the loop's. Owner: the route; it outlives its promises, and the tree outlives it.
+// Thread: the loop's.
+// Owner: the route. The observer outlives its promises, and the tree outlives the observer.
 
 #include "tools/gateway/routes/tree_failures.h"
 #include "tools/restore/settings_restorer.h"
@@ -19,8 +20,9 @@ class SettingsObserver final : public TreeFailures {
     return settings_.prepare(directory);
   }
 
-  Task<void> restoreSettings();               // after the work
-  void addWarning(Response& response) const;  // DFS-Warning, if some are gone, or owners
+  Task<void> restoreSettings();  // Call it after the restore or move.
+  void addWarning(Response& response) const;
+  // Adds the header DFS-Warning if some settings or owners could not be restored.
 
  private:
   const std::string top_;

@@ -1,8 +1,9 @@
 #pragma once
 // Takes the framing out of an aws-chunked body, and verifies the signatures in it.
 //
-// Thread: any; a value. Errors: refusals, after which it must not be used.
-// Data is returned before its signature has come: nothing counts until finish() has returned.
+// Thread: any; a value. Errors: thrown as a Refusal, after which the decoder must not be used.
+// Data is returned before its signature is verified, so none of it may be trusted until finish()
+// has returned.
 
 #include "tools/gateway/s3/digest.h"
 #include "tools/gateway/s3/signature.h"
@@ -14,8 +15,10 @@ class ChunkDecoder {
   explicit ChunkDecoder(std::optional<Signer> signer) : signer_(std::move(signer)) {}
   // Without a signer the chunks are unsigned.
 
-  size_t decode(kj::ArrayPtr<kj::byte> bytes);  // moves the data to the front, and returns its size
-  Fields finish();                              // at the end of the body. Returns the trailer
+  size_t decode(kj::ArrayPtr<kj::byte> bytes);
+  // Moves the data in `bytes` to their front, and returns its size.
+
+  Fields finish();  // Call it at the end of the body. Returns the trailer.
 
  private:
   enum class Stage { HEADER, DATA, END_OF_DATA, TRAILER };
@@ -27,7 +30,7 @@ class ChunkDecoder {
   std::optional<Signer> signer_;
   Digest chunkHash_{Algorithm::SHA256};
   Stage stage_ = Stage::HEADER;
-  std::string line_;  // or the whole trailer
+  std::string line_;  // The current line, or the whole trailer.
   std::string claimed_;
   uint64_t left_ = 0;
 };

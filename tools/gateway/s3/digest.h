@@ -1,5 +1,5 @@
 #pragma once
-// The hashes and checksums that S3 uses. Results are bytes; a CRC's are big-endian.
+// The hashes and checksums that S3 uses. Results are raw bytes, and a CRC is big-endian.
 //
 // Thread: any; values only.
 
@@ -15,15 +15,17 @@ namespace dfs::gateway::s3 {
 
 enum class Algorithm { MD5, SHA1, SHA256, CRC32, CRC32C, CRC64NVME };
 
-std::optional<Algorithm> checksumAlgorithm(std::string_view name);  // as in x-amz-checksum-NAME
-std::string nameOf(Algorithm algorithm);                            // in lower case
+std::optional<Algorithm> checksumAlgorithm(std::string_view name);
+// `name` is the NAME of x-amz-checksum-NAME.
+
+std::string nameOf(Algorithm algorithm);  // In lower case.
 
 class Digest {
  public:
   explicit Digest(Algorithm algorithm);
   Algorithm algorithm() const { return algorithm_; }
   void add(kj::ArrayPtr<const kj::byte> bytes);
-  std::string finish();  // it then starts again
+  std::string finish();  // Returns the result, and resets the digest.
 
  private:
   Algorithm algorithm_;
@@ -32,7 +34,7 @@ class Digest {
 };
 
 std::string hmacSha256(std::string_view key, std::string_view text);
-bool areEqualSecrets(std::string_view a, std::string_view b);  // in constant time
+bool areEqualSecrets(std::string_view a, std::string_view b);  // Compares in constant time.
 std::string base64Of(std::string_view bytes);
 
 }  // namespace dfs::gateway::s3

@@ -1,7 +1,7 @@
 #pragma once
 // S3's XML: the few documents that clients send, the pieces of replies, and errors.
 //
-// Thread: any; values only. Errors: refusals (400).
+// Thread: any; values only. Errors: thrown as a Refusal (400).
 
 #include "common/base/ids.h"
 #include "tools/gateway/http/message.h"
@@ -17,8 +17,8 @@ inline constexpr uint32_t kPartsMax = 10'000;
 struct Deletes {
   struct Object {
     std::string key;
-    std::string etag = {};         // a condition, if not empty
-    std::string unsupported = {};  // the name of an element that asks for more
+    std::string etag = {};         // If it is not empty, the object must have this ETag.
+    std::string unsupported = {};  // The name of an element that asks for an unsupported feature.
   };
   std::vector<Object> objects;
   bool isQuiet = false;
@@ -27,12 +27,14 @@ Deletes parseDeletes(std::string_view document);
 
 struct ChosenPart {
   uint32_t number = 0;
-  std::string etag = {};  // without quotes
+  std::string etag = {};  // Without the quotes.
   std::map<Algorithm, std::string> checksums = {};
 };
-std::vector<ChosenPart> parseChosenParts(std::string_view document);  // at least one, ascending
+std::vector<ChosenPart> parseChosenParts(std::string_view document);
+// Returns at least one part, in ascending order.
 
-void checkBucketConfiguration(std::string_view document);  // empty, or only a region
+void checkBucketConfiguration(std::string_view document);
+// Refuses the document unless it is empty, or names only a region.
 
 std::string element(std::string_view name, std::string_view text);
 std::string element(std::string_view name, uint64_t number);
@@ -42,7 +44,7 @@ std::string timeElement(std::string_view name, Time time);
 std::string checksumElementName(Algorithm algorithm);
 Response documentResponse(std::string_view root, std::string_view xml);
 
-Refusal asS3Error(Refusal refusal);  // with S3's code and status
+Refusal asS3Error(Refusal refusal);  // Gives the error S3's code and status.
 Response errorResponse(const Refusal& refusal);
 
 }  // namespace dfs::gateway::s3

@@ -1,7 +1,8 @@
 #pragma once
-// One page of a bucket's keys and common prefixes, in the order of their bytes.
+// Lists one page of a bucket's keys and common prefixes, in the order of their bytes.
 //
-// Thread: the loop's. Owner: the operation; it and the call outlive its promise. Errors: refusals.
+// Thread: the loop's. Owner: the operation. The walk and the call outlive the walk's promise.
+// Errors: thrown as a Refusal.
 // It lists files, links to files in the bucket, and folder objects. Below the prefix it enters
 // no link, and no directory that the user may not list.
 
@@ -12,17 +13,17 @@ namespace dfs::gateway::s3 {
 struct KeyQuery {
   std::string prefix;
   std::string delimiter;
-  std::string after;  // a key or common prefix
+  std::string after;  // The listing starts after this key or common prefix.
   size_t countMax = 0;
-  bool takesAnyBytes = false;  // otherwise names that are not UTF-8 are left out
-  std::string ticket = {};     // as in SortedDirectories
+  bool takesAnyBytes = false;  // If false, names that are not UTF-8 are left out.
+  std::string ticket = {};     // See SortedDirectories::of().
 
   std::optional<std::string> commonPrefixOf(const std::string& key) const;
 };
 
 struct ListedKey {
   std::string key;
-  std::optional<Attr> attr;  // none: it is a common prefix
+  std::optional<Attr> attr;  // Not set for a common prefix.
 };
 
 class KeyWalk {
@@ -33,12 +34,15 @@ class KeyWalk {
   Task<void> run();
   const std::vector<ListedKey>& keys() const { return keys_; }
   bool isTruncated() const { return isTruncated_; }
-  void continueWith(const std::string& ticket);  // that of the next page
+  void continueWith(const std::string& ticket);
+  // Lets the next page, which will present `ticket`, reuse the large directories that this walk
+  // read.
 
  private:
   struct Pending {
     ListedKey listed;
-    std::optional<HeldInode> directory;  // set: the key's last name is yet to be looked up there
+    std::optional<HeldInode> directory;
+    // If it is set, the key's last name has yet to be looked up in this directory.
   };
 
   bool isFull() const { return keys_.size() > query_.countMax; }
@@ -54,7 +58,7 @@ class KeyWalk {
   std::vector<Pending> pending_;
   std::vector<ListedKey> keys_;
   bool isTruncated_ = false;
-  std::map<InodeId, uint64_t> reads_;  // the serials of large directories
+  std::map<InodeId, uint64_t> reads_;  // The SortedNames::serial of each large directory read.
 };
 
 }  // namespace dfs::gateway::s3

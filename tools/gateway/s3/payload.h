@@ -1,7 +1,7 @@
 #pragma once
 // A request's body without its framing, checked against all that the request says of it.
 //
-// Thread: the loop's. Owner: the call. Errors: refusals.
+// Thread: the loop's. Owner: the call. Errors: thrown as a Refusal.
 // Invariant: read() reports the end only if length, signatures and checksums were right.
 
 #include "common/async/task.h"
@@ -14,20 +14,24 @@ inline constexpr std::string_view kChecksumPrefix = "x-amz-checksum-";
 
 struct Checksum {
   Algorithm algorithm;
-  std::string value;  // in base64
+  std::string value;  // In base64.
 };
-std::optional<Checksum> checksumIn(const Fields& fields);  // x-amz-checksum-*; there may be one
+std::optional<Checksum> checksumIn(const Fields& fields);
+// Returns the field x-amz-checksum-*, and refuses more than one.
 
 class Payload final : public Input {
  public:
   Payload(Request& request, const Signature& signature, Signer signer, bool checksumIsOfBody);
-  // Becomes the request's body, and sets its length to that of the data.
+  // Installs itself as the request's body, and sets the request's length to that of the decoded
+  // data.
+
   KJ_DISALLOW_COPY(Payload);
 
   kj::Promise<size_t> read(kj::ArrayPtr<kj::byte> into) override;
 
-  void computeMd5() { md5_.emplace(Algorithm::MD5); }  // before the first read
-  // After the end:
+  void computeMd5() { md5_.emplace(Algorithm::MD5); }  // Call it before the first read.
+
+  // These two are valid once read() has reported the end:
   const std::string& md5() const { return md5Value_; }
   const std::optional<Checksum>& checksum() const { return checksum_; }
 
@@ -42,11 +46,11 @@ class Payload final : public Input {
   uint64_t size_ = 0;
   bool hasEnded_ = false;
   std::optional<ChunkDecoder> chunks_;
-  std::string spare_;  // data that a small read has left
+  std::string spare_;  // Decoded data that a small read has left over.
 
   std::optional<Digest> sha256_, md5_, checksumDigest_;
   std::string claimedSha256_, claimedMd5_, md5Value_;
-  std::optional<Checksum> checksum_;  // without a value until the trailer has come
+  std::optional<Checksum> checksum_;  // A checksum in the trailer has no value until that arrives.
 };
 
 }  // namespace dfs::gateway::s3

@@ -1,7 +1,8 @@
 #pragma once
-// An S3 request whose signature is verified: what every operation begins with.
+// An S3 request whose signature is verified. Every operation starts from it.
 //
-// Thread: the loop's. Owner: the protocol, until the response's stream has ended. Errors: refusals.
+// Thread: the loop's. Owner: the protocol, until the response's stream has ended.
+// Errors: thrown as a Refusal.
 
 #include "tools/gateway/routes/call.h"
 #include "tools/gateway/s3/address.h"
@@ -12,32 +13,36 @@ namespace dfs::gateway::s3 {
 class SortedDirectories;
 
 struct Bucket {
-  Tree tree;  // nothing outside it can be reached
+  Tree tree;  // Nothing outside the bucket can be reached through it.
   HeldInode directory;
 };
 
 struct S3Call : Call {
-  // For an operation in a bucket, `tree` and `identity.subtree` are the bucket's, and `target` is the key.
+  // For an operation in a bucket, `tree` and `identity.subtree` are the bucket's, and `target` is
+  // the key.
   Address address;
-  Tree top;  // the token's directory
+  Tree top;  // The token's directory.
   SortedDirectories& directories;
   kj::Own<Payload> payload = {};
   InodeId bucket = {};
 
-  std::string parameter(const char* name) const;  // empty if it is absent
-  uint64_t count(const char* name,
-                 uint64_t limit) const;  // a parameter; `limit` at most, and by default
+  std::string parameter(const char* name) const;  // Empty if the parameter is absent.
+  uint64_t count(const char* name, uint64_t limit) const;
+  // Returns the numeric parameter `name`, capped at `limit`, which is also its default.
+
   bool namesFolder() const { return address.key.ends_with('/'); }
   std::string ownerXml() const;
 
-  Task<Bucket> findBucket(std::string name);  // NoSuchBucket
+  Task<Bucket> findBucket(std::string name);  // Refuses with NoSuchBucket.
   Task<void> enterBucket();
   Task<std::string> readDocument();
 };
 
 Validators objectValidators(const Attr& attr);
-// The ETag changes with the file's version, and has the form of a multipart upload's: no client takes it for an MD5.
-std::string quotedEtags(std::string_view list);  // clients may leave the quotes out
+// The ETag changes with the file's version. It has the form of a multipart upload's ETag, so that
+// no client takes it for an MD5.
+
+std::string quotedEtags(std::string_view list);  // Adds the quotes that clients may leave out.
 [[noreturn]] void refuseMissingKey();
 
 }  // namespace dfs::gateway::s3

@@ -1,7 +1,7 @@
 #pragma once
 // AWS Signature Version 4, in the header or in a presigned URL. Any region is accepted.
 //
-// Thread: any; values only. Errors: refusals.
+// Thread: any; values only. Errors: thrown as a Refusal.
 
 #include "tools/gateway/http/fields.h"
 #include "tools/gateway/s3/address.h"
@@ -18,13 +18,15 @@ struct Signature {
   std::string scope;  // 20260131/REGION/s3/aws4_request
   std::string signedHeaders;
   std::string value;
-  std::string payloadHash;               // as in x-amz-content-sha256
-  int64_t signedAt = 0;                  // seconds since 1970
-  std::optional<uint64_t> lifeSec = {};  // of a presigned URL
+  std::string payloadHash;               // As in x-amz-content-sha256.
+  int64_t signedAt = 0;                  // In seconds since 1970.
+  std::optional<uint64_t> lifeSec = {};  // Set for a presigned URL.
 };
 
 Signature parseSignature(const Fields& fields, const Query& query);
-// It covers Host and all x-amz-* headers.
+// Refuses a signature that does not cover Host and all x-amz-* headers, apart from
+// x-amz-content-sha256.
+
 void checkTime(const Signature& signature, int64_t nowSec);
 
 class Signer {
@@ -32,7 +34,7 @@ class Signer {
   Signer(const std::string& secret, const Signature& signature);
   void verifyRequest(const std::string& method, const Address& address, const Fields& fields) const;
 
-  // Each continues the chain that begins with the request's signature.
+  // Each of these continues the chain of signatures that begins with the request's:
   void verifyChunk(std::string_view sha256OfData, std::string_view claimed);
   void verifyTrailer(std::string_view lines, std::string_view claimed);
 

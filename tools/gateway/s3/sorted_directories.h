@@ -1,8 +1,9 @@
 #pragma once
-// Directories' names in S3's order. The name server lists them in hash order, so each is read whole.
-// Large ones are cached for later pages.
+// Gives the names in a directory in S3's order. The name server lists names in hash order, so each
+// directory is read whole. Large directories are cached for later pages.
 //
-// Thread: the loop's. Owner: the protocol; it outlives its promises. Errors: refusals.
+// Thread: the loop's. Owner: the protocol. The object outlives its promises.
+// Errors: thrown as a Refusal.
 // Invariant: a listing gets names that were read after it began, or that are known to be current.
 
 #include "tools/gateway/routes/call.h"
@@ -12,12 +13,13 @@
 namespace dfs::gateway::s3 {
 
 inline constexpr size_t kUncachedEntriesMax = 10'000;
-inline constexpr size_t kSortedBytesMax = 256U << 20;  // of one directory, and of the cache
+inline constexpr size_t kSortedBytesMax = 256U << 20;
+// The limit both for one directory and for the whole cache.
 
 class SortedNames {
-  // Of files, links and directories. A directory's ends in "/".
+  // The names of files, links and directories. The name of a directory ends in "/".
  public:
-  void add(const std::string& name, schema::Kind kind);  // 400 above kSortedBytesMax
+  void add(const std::string& name, schema::Kind kind);  // Refuses (400) above kSortedBytesMax.
   void sort();
 
   size_t size() const { return starts_.size(); }
@@ -26,10 +28,10 @@ class SortedNames {
   size_t firstFrom(std::string_view name) const;
   size_t firstAfterAllWith(std::string_view prefix) const;
 
-  uint64_t serial = 0;  // orders the beginnings of all reads
+  uint64_t serial = 0;  // Numbers all reads of directories in the order in which they began.
 
  private:
-  std::string text_;  // each name ends in NUL
+  std::string text_;  // Each name ends in NUL.
   std::vector<uint32_t> starts_;
 };
 
@@ -39,15 +41,18 @@ class SortedDirectories {
 
   using Shared = std::shared_ptr<const SortedNames>;
   Task<Outcome<Shared>> of(Call& call, HeldInode directory, std::string ticket);
-  // ticket: of the listing that this page continues; may be empty. Errors as of DirectoryReader.
+  // `ticket` identifies the listing that this page continues, and may be empty. The errors are
+  // those of DirectoryReader.
+
   void grant(InodeId directory, uint64_t serial, const std::string& ticket);
-  // A page with that ticket may use the names of that read, or of a later one, for a minute.
+  // For a minute, lets a page with `ticket` use the names from the read `serial`, or from a later
+  // read.
 
  private:
   struct Cached {
-    Attr attr;  // before it was read
+    Attr attr;  // The directory's attributes before it was read.
     Shared names;
-    std::map<std::string, uint64_t> tickets = {};  // with the bootMs of their grant
+    std::map<std::string, uint64_t> tickets = {};  // Each with the bootMs of its grant.
     uint64_t usedMs = 0;
   };
 

@@ -1,9 +1,9 @@
 #pragma once
-// Recent answers of the user database, which is asked on threads of its own.
+// Caches recent answers of the user database, and queries it on threads of its own.
 //
-// Thread: the loop's. Owner: Logins; it outlives its promises, which may be dropped.
+// Thread: the loop's. Owner: Logins. The object outlives its promises, which may be dropped.
 // Invariants:
-//   1. One lookup runs for a key at a time. Nobody cancels it, since that would block the loop.
+//   1. At most one lookup runs for a key. It is never cancelled, since that would block the loop.
 //   2. No answer is older than the first call with its key.
 
 #include "common/async/waiting.h"
@@ -15,12 +15,12 @@
 
 namespace dfs::gateway {
 
-inline constexpr uint64_t kAccountFreshMs = 3'000;   // an older answer is renewed in the background
-inline constexpr uint64_t kAccountStaleMs = 30'000;  // and one this old is not used
+inline constexpr uint64_t kAccountFreshMs = 3'000;  // An older answer is renewed in the background.
+inline constexpr uint64_t kAccountStaleMs = 30'000;  // An answer of this age is not used.
 
 struct AccountState {
-  std::optional<Caller> caller;  // none: no account has both that name and that uid
-  bool leftPasswdFile = false;   // /etc/passwd certainly lacks it
+  std::optional<Caller> caller;  // Not set if no account has both that name and that uid.
+  bool leftPasswdFile = false;   // /etc/passwd certainly lacks the account.
   bool isExpired = false;
 };
 
@@ -29,7 +29,9 @@ class AccountCache final : private kj::TaskSet::ErrorHandler {
   AccountCache(Clock& clock, uint64_t patienceMs) : clock_(clock), patienceMs_(patienceMs) {}
 
   Task<std::optional<AccountState>> find(std::string key, Identity identity, uint64_t ageMsMax);
-  // The account of that identity. None: the database has failed, or not answered in `patienceMs`.
+  // Returns the account of that identity, or nothing if the database has failed or has not answered
+  // within `patienceMs`.
+
   void dropStale();
 
  private:
@@ -37,7 +39,7 @@ class AccountCache final : private kj::TaskSet::ErrorHandler {
 
   struct Entry {
     std::optional<AccountState> state;
-    uint64_t askedMs = 0;  // when the lookup of `state` began
+    uint64_t askedMs = 0;  // When the lookup of `state` began.
     bool pending = false;
   };
 

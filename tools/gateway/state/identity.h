@@ -1,5 +1,5 @@
 #pragma once
-// As whom a request acts, and how far it reaches.
+// The user as whom a request acts, and what it may reach.
 //
 // Thread: any, but the loop's for treeOf(); identityOf() may block on the machine's user database.
 
@@ -11,25 +11,31 @@
 namespace dfs::gateway {
 
 struct Identity {
-  std::string user;    // a name, or UID:GID[,GID...]
-  Caller caller;       // never uid 0
-  Names subtree = {};  // what it sees as "/"
+  std::string user;    // A user name, or UID:GID[,GID...].
+  Caller caller;       // Never uid 0.
+  Names subtree = {};  // The directory that it sees as "/".
   bool readOnly = false;
-  bool history = true;  // it may see and restore old versions and deleted files
-  bool admin = false;  // it sees the load and, unless read-only, edits quotas, schedules and limits
+  bool history = true;  // It may see and restore old versions and deleted files.
+  bool admin = false;
+  // It sees the load and, unless read-only, edits quotas, schedules and limits.
 
   bool isNamed() const { return user.find(':') == user.npos; }
 };
 
 Identity identityOf(const std::string& user);
-// A user of this machine with its groups, or "UID:GID[,GID...]". Refuses others, and root (400).
-Names subtreeOf(const std::string& path);  // refuses dots (400)
+// Takes the name of a user of this machine, whose groups it looks up, or "UID:GID[,GID...]".
+// Refuses (400) anything else, and root.
+
+Names subtreeOf(const std::string& path);  // Refuses (400) a path with "." or "..".
 
 Task<Tree> treeOf(TreeHost& host, const Identity& identity);
-// Refuses a symbolic link on the way to the subtree (403): whoever put it there would choose what
-// the identity sees.
+// Refuses (403) a symbolic link on the way to the subtree, because whoever put it there would
+// choose what the identity sees.
 
-Query valuesOf(const Identity& identity, bool hasParent);  // of its token
-std::optional<Identity> identityIn(Query values);  // nothing: damaged, or of a later version
+Query valuesOf(const Identity& identity, bool hasParent);
+// Returns the identity's fields for the record of its token.
+
+std::optional<Identity> identityIn(Query values);
+// Returns nothing if the record is damaged, or has a later format version.
 
 }  // namespace dfs::gateway

@@ -1,9 +1,11 @@
 #pragma once
-// What the gateways of a cluster share: the directory /.dfs (formats: ../README.md).
+// The state that the gateways of a cluster share, in the directory /.dfs. ../README.md has the
+// formats.
 //
-// Thread: the loop's. Owner: the gateway, or a command; it outlives its promises.
-// Invariant: nothing is believed unless /.dfs belongs to uid 0 and is closed to all others.
-// Errors: refusals.
+// Thread: the loop's. Owner: the gateway, or a command. The object outlives its promises.
+// Invariant: nothing in /.dfs is trusted unless that directory belongs to uid 0 and is closed to
+// all others.
+// Errors: thrown as a Refusal.
 
 #include "fuse-client/paths/directory_reader.h"
 #include "tools/gateway/http/errors.h"
@@ -13,27 +15,18 @@ namespace dfs::gateway {
 
 inline constexpr const char* kStateName = ".dfs";
 
-enum class Shelf {
-  TOKENS,
-  LOCKS,
-  UPLOADS,
-  TURNS,
-  ACCOUNTS,
-  LOGINS,
-  MULTIPART,
-  KEYS,
-  PARTS
-};  // TURNS is a file
+enum class Shelf { TOKENS, LOCKS, UPLOADS, TURNS, ACCOUNTS, LOGINS, MULTIPART, KEYS, PARTS };
+// The subdirectories of /.dfs, except for TURNS, which is a file.
 
-inline Caller rootOnBehalfOf(uint32_t uid) {  // the audit log names that user
+inline Caller rootOnBehalfOf(uint32_t uid) {  // The audit log names the user `uid`.
   Caller root;
   root.onBehalfOf = uid;
   return root;
 }
 
 struct Record {
-  // Stored as the target of a symbolic link: it appears whole, needs no storage daemon, and is
-  // answered from a client's memory until it changes (M1).
+  // A record is stored as the target of a symbolic link. So it appears atomically, needs no storage
+  // daemon, and is served from a client's metadata cache until it changes (M1).
   std::string name;
   Query values;
 };
@@ -41,22 +34,28 @@ struct Record {
 class State {
  public:
   explicit State(TreeHost& host) : tree_(host, Caller()) { tree_.deferLimit(); }
-  // Its Vfs begins at the cluster's root.
-  Tree& tree() { return tree_; }                             // with root's rights
+  // REQUIRES: the host's Vfs begins at the cluster's root.
+
+  Tree& tree() { return tree_; }  // The tree has root's rights.
   int64_t nowSec() { return tree_.host().env().clock.wallTime().sec; }
 
-  Task<HeldInode> shelf(Shelf which);  // made if it is missing
+  Task<HeldInode> shelf(Shelf which);  // Creates the shelf if it is missing.
   Task<bool> has(Shelf which);
   Task<Spot> spot(Shelf which, std::string name);
-  Task<void> prepare();  // makes all now, for a full disk would not; and has no past kept of it
+  Task<void> prepare();
+  // Creates the shelves that every gateway needs now, since a full disk would prevent that later,
+  // and turns off history for /.dfs.
 
   Task<std::optional<Query>> read(Shelf which, std::string name);
   Task<std::vector<Record>> readAll(Shelf which, std::string namePrefix = "");
-  // byUid: the user whom the audit log names.
   Task<void> write(Shelf which, Record record, uint32_t byUid = 0);
-  // Replaces. 413: longer than 4095 bytes.
-  Task<void> erase(Shelf which, std::string name, uint32_t byUid = 0);  // it need not be there
-  Task<void> sync();  // puts these changes on disk
+  // Replaces a record of the same name. Refuses (413) a record longer than 4095 bytes. Here and in
+  // erase(), `byUid` is the user whom the audit log names.
+
+  Task<void> erase(Shelf which, std::string name, uint32_t byUid = 0);
+  // The record need not exist.
+
+  Task<void> sync();  // Makes the earlier writes and erasures durable.
 
  private:
   Task<HeldInode> own(HeldInode parent, std::string name, schema::Kind kind);

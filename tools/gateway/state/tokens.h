@@ -1,11 +1,12 @@
 #pragma once
-// Secrets that stand for an identity. The cluster keeps only their SHA-256, except of S3 keys.
+// Tokens are secrets that stand for an identity. The cluster keeps only their SHA-256, except for
+// S3 keys, whose secrets it stores.
 //
-// Thread: the loop's. Errors: refusals.
+// Thread: the loop's. Errors: thrown as a Refusal.
 // Invariants:
 //   1. Nothing is cached here, so once revokeTokens() has resolved no gateway finds the token.
-//   2. A token that was created with another, its parent, is valid only while that one is, and has
-//      no directory, right or lifetime beyond it.
+//   2. A token that was created with another token, its parent, is valid only while the parent is,
+//      and has no directory, right or lifetime beyond the parent's.
 
 #include "tools/gateway/state/identity.h"
 #include "tools/gateway/state/state.h"
@@ -15,23 +16,30 @@
 namespace dfs::gateway {
 
 inline constexpr size_t kTokenAncestorsMax = 4;
-// Descendants are counted by level, so that a token cannot use up what its creator may create.
-inline constexpr size_t kTokensPerLevelMax = 100;       // below one from `dfs token create`
-inline constexpr size_t kTokensPerBranchLevelMax = 10;  // below any other
+
+// Descendants are counted by level, so that a token cannot use up what its creator may create:
+inline constexpr size_t kTokensPerLevelMax = 100;
+// The limit below a token from `dfs token create`.
+
+inline constexpr size_t kTokensPerBranchLevelMax = 10;  // The limit below any other token.
 inline constexpr size_t kTokenLabelBytesMax = 64;
-inline constexpr const char* kMovedAccountSuffix = ".moved";  // of a record in Shelf::ACCOUNTS
+inline constexpr const char* kMovedAccountSuffix = ".moved";
+// Ends the name of a record in Shelf::ACCOUNTS for an account that has moved from /etc/passwd to a
+// directory service.
 
 struct Token {
   std::string hash;
   Identity identity;
-  int64_t created = 0;  // seconds since 1970
-  int64_t expires = 0;  // 0: never
-  // For a user name: userDatabaseId() of the machine that made it, and where that had the account.
-  std::string database;  // empty: unknown
+  int64_t created = 0;  // In seconds since 1970.
+  int64_t expires = 0;  // Zero means never.
+
+  // For a token of a user name, these two give the userDatabaseId() of the machine that made it,
+  // and whether that machine had the account in /etc/passwd:
+  std::string database;  // Empty if it is not known.
   bool inPasswdFile = false;
   std::string label;
-  std::vector<std::string> ancestors;  // hashes, from the origin to its parent
-  bool isS3Key = false;                // its `hash` is hashOfAccessKey()
+  std::vector<std::string> ancestors;  // Their hashes, from the first ancestor to the parent.
+  bool isS3Key = false;                // If set, `hash` comes from hashOfAccessKey().
 
   const std::string& origin() const { return ancestors.empty() ? hash : ancestors.front(); }
   bool descendsFrom(const std::string& other) const;
@@ -39,7 +47,7 @@ struct Token {
 };
 
 struct TokenRequest {
-  // Relative to the parent. What is omitted is inherited.
+  // A request for a new token, relative to its parent. What is omitted is inherited.
   std::string label;
   Names path;
   std::optional<bool> write, history;
@@ -47,31 +55,45 @@ struct TokenRequest {
   std::optional<uint64_t> lifeSec;
 };
 
-std::string tokenHash(std::string_view secret);        // its stored name: SHA-256 in lower-case hex
-inline std::string tokenId(const std::string& hash) {  // by which people name one
+std::string tokenHash(std::string_view secret);
+// Returns the token's stored name, its SHA-256 in lower-case hex.
+
+inline std::string tokenId(const std::string& hash) {  // The short id by which people name a token.
   return hash.substr(0, 12);
 }
 
-std::string accessKeyIn(const std::string& hash);  // of an S3 key, or the tokenHash() of its secret
-std::optional<std::string> hashOfAccessKey(std::string_view accessKey);  // nothing: it is malformed
-// The stored name of an S3 key. It is the SHA-256 of nothing known, so no Bearer token leads there.
+std::string accessKeyIn(const std::string& hash);
+// Takes the stored name of an S3 key, or the tokenHash() of its secret.
 
-std::string rightsText(const Identity& identity);  // like "write,no-history"
+std::optional<std::string> hashOfAccessKey(std::string_view accessKey);
+// Returns the stored name of an S3 key, or nothing if the access key is malformed. No known secret
+// has that name as its SHA-256, so no Bearer token leads to it.
+
+std::string rightsText(const Identity& identity);  // For example "write,no-history".
 
 enum class TokenKind { HTTP, S3 };
 Task<std::string> createToken(State& state, Identity identity, uint64_t lifeSec, uint32_t byUid,
                               TokenKind kind = TokenKind::HTTP);
-// Returns the secret: "dfs_" and 160 random bits. lifeSec 0: for ever. It reads /etc, blocking.
-Task<std::string> deriveToken(State& state, Token parent, TokenRequest wanted, uint64_t patienceMs);
-// Likewise. 403: more than the parent has. 400, 409: a bound above. The path need not exist.
+// Returns the secret, which is "dfs_" and 160 random bits. A `lifeSec` of zero means that the token
+// never expires. The call blocks while it reads /etc.
 
-Task<std::optional<Token>> findToken(State& state, std::string hash);  // only a valid one
-Task<std::string> s3SecretOf(State& state, std::string hash);          // empty: there is none
+Task<std::string> deriveToken(State& state, Token parent, TokenRequest wanted, uint64_t patienceMs);
+// Returns the secret of a new child of `parent`. Refuses with 403 if `wanted` asks for more than
+// the parent has, and with 400 or 409 if it exceeds one of the limits above. The path need not
+// exist.
+
+Task<std::optional<Token>> findToken(State& state, std::string hash);
+// Returns only a valid token.
+
+Task<std::string> s3SecretOf(State& state, std::string hash);  // Empty if there is no secret.
 Task<std::vector<Token>> listTokens(State& state);
-// Oldest first; with expired ones, but without those that have a revoked ancestor.
+// Returns the oldest token first. It includes expired tokens, but not those that have a revoked
+// ancestor.
+
 Task<void> revokeTokens(State& state, std::set<std::string> hashes, uint32_t byUid);
-// And their descendants. Each call reads all tokens.
+// Also revokes their descendants. Each call reads all tokens.
+
 Task<void> removeOrphanedTokens(State& state);
-// Descendants and S3 secrets that an interrupted revocation has left behind.
+// Removes the descendants and S3 secrets that an interrupted revocation has left behind.
 
 }  // namespace dfs::gateway

@@ -3,7 +3,7 @@
 // machine's user database and from the tokens, which take precedence on a machine without the
 // site's accounts.
 //
-// Thread: the loop's. Owner: the gateway; it outlives its promises, which may be dropped.
+// Thread: the loop's. Owner: the gateway. The object outlives its promises, which may be dropped.
 // Invariant: a user database that hangs delays a call by five seconds at most, and never the loop.
 
 #include "tools/gateway/state/logins.h"
@@ -20,18 +20,20 @@ class UserNames {
  public:
   UserNames(Clock& clock, const Logins& logins) : clock_(clock), logins_(logins) {}
 
-  Task<NamesByUid> of(std::set<uint32_t> uids);    // without those that have none
-  Task<uint32_t> uidOf(std::string nameOrNumber);  // refuses: 400, 503
+  Task<NamesByUid> of(std::set<uint32_t> uids);  // Omits the uids that have no name.
+  Task<uint32_t> uidOf(std::string nameOrNumber);
+  // Refuses with 400 for an unknown user, and with 503 if the user database does not answer.
 
  private:
   template <typename T> kj::Promise<std::optional<T>> ask(kj::Function<T()> lookup);
-  // None: no answer in time.
+  // Returns nothing if there is no answer in time.
 
   Clock& clock_;
   const Logins& logins_;
   size_t pending_ = 0;
   WorkerPool thread_{1, "dfs-user-names"};
-  BackgroundTasks lookups_{"cannot look up a user"};  // to cancel one would block the loop
+  BackgroundTasks lookups_{"cannot look up a user"};
+  // Keeps lookups running to their end, because cancelling one would block the loop.
 };
 
 }  // namespace dfs::gateway

@@ -1,7 +1,7 @@
 #pragma once
-// What the verbs of `dfs mirror` do, and say, for one directory.
+// What the subcommands of `dfs mirror` do, and print, for one directory.
 //
-// Thread: main's, which runs the loop. Owner: the command; it outlives its promises.
+// Thread: main's, which runs the loop. Owner: the command. The object outlives its promises.
 // Errors: thrown as failCommand() does.
 
 #include "tools/files/job.h"
@@ -16,7 +16,7 @@ struct MirrorOptions {
   std::optional<uint64_t> bytesPerSec;
   bool json = false, quiet = false;
   bool yes = false, due = false, restart = false, full = false, offline = false, planned = false;
-  std::string timerPath;  // the directory in a mount, if systemd is to update it
+  std::string timerPath;  // The directory's path in a mount, if a systemd timer is to update it.
 };
 
 class MirrorWork final : private MirrorObserver {
@@ -41,31 +41,37 @@ class MirrorWork final : private MirrorObserver {
   void differs(const std::string& path, const std::string& how) override;
 
   Task<MirrorDirectory::Records> open();
-  Task<MirrorDirectory::Records> openMirror();  // throws unless it is one
+  Task<MirrorDirectory::Records> openMirror();  // Throws unless the directory is a mirror.
   MirrorTransition transition(const std::optional<MirrorInfo>& record, MirrorRequest request,
-                              SourceKind source = SourceKind::UNASKED) const;  // throws a refusal
+                              SourceKind source = SourceKind::UNASKED) const;
+  // Throws if the table of states refuses the request.
+
   Task<void> claim();
-  Task<MirrorTransition> takeOver(MirrorRequest request);  // claims it from any other command
+  Task<MirrorTransition> takeOver(MirrorRequest request);
+  // Claims the mirror, even if another command holds it.
+
   MirrorSettings withOptions(MirrorSettings settings) const;
   Task<void> seal(MirrorState state);
   Task<void> changeSettings();
-  Task<std::optional<Spot>> prepareDirectory();  // returns it if it is new
+  Task<std::optional<Spot>> prepareDirectory();  // Returns the directory if it has created it.
   Task<void> sealAndUpdate();
   Task<void> addNew();
   Task<void> addAgain();
 
   MirrorChannel& connect(const std::string& source);
   RoundOptions roundOptions(const MirrorInfo& record, MirrorRequest request) const;
-  Task<void> runRounds(RoundOptions options);  // until the copy is of a fresh snapshot
+  Task<void> runRounds(RoundOptions options);  // Runs rounds until the copy is of a fresh snapshot.
   uint64_t bytesReceived();
   Task<void> update(RoundOptions options);
-  Task<MirrorTransition> askBeforePromotion(MirrorRequest request);  // with its update, if any
+  Task<MirrorTransition> askBeforePromotion(MirrorRequest request);
+  // Asks the source, and runs the last update if the promotion needs one.
+
   Task<void> releaseAtSource();
 
   Task<void> report(std::string line);
   Task<std::string> describePromoted(MirrorAction action);
   Task<void> warnIfRestored();
-  void reportGaps(const MirrorGaps& gaps);  // the command then exits with 3
+  void reportGaps(const MirrorGaps& gaps);  // If there are gaps, the command then exits with 3.
   Task<void> refuseGaps();
   void switchTimer(bool on);
 
@@ -75,11 +81,11 @@ class MirrorWork final : private MirrorObserver {
   std::optional<MirrorDirectory> directory_;
   std::optional<MirrorCopy> copy_;
   std::optional<SshConnection> connection_;
-  uint64_t earlierBytes_ = 0;  // received on the connections before it
-  MirrorTransition answered_;  // by the last round
-  MirrorGaps gaps_;            // likewise
+  uint64_t earlierBytes_ = 0;  // The bytes received on the connections before connection_.
+  MirrorTransition answered_;  // The transition that the source's answer gave in the last round.
+  MirrorGaps gaps_;            // The gaps that the last round left.
   bool hasAskedToStart_ = false, isAccepted_ = false;
-  bool startsTimer_ = false;  // once it is accepted
+  bool startsTimer_ = false;  // The timer is to be enabled once the source has accepted the mirror.
 };
 
 }  // namespace dfs
