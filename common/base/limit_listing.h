@@ -16,7 +16,7 @@ struct LimitListing {
   };
 
   std::vector<Entry> entries;  // The limits in force: users by uid, then machines by name.
-  Time now;                    // The time by the cluster's clock.
+  Time now;                    // By the cluster's clock, to compare with each limit's expiry.
 };
 
 }  // namespace dfs

@@ -32,15 +32,17 @@ constexpr uint32_t unitsUpTo(uint32_t bytes) {
   return (bytes + kUnitBytes - 1) / kUnitBytes;
 }
 
-UnitSet unitRange(uint32_t first, uint32_t end);  // empty unless first < end
-UnitSet unitsTouchedBy(BlockSpan span);
-UnitSet unitsCoveredBy(BlockSpan span);
-std::vector<UnitRun> runsOf(const UnitSet& units);  // ascending
+UnitSet unitRange(uint32_t first, uint32_t end);  // Excludes `end`. Empty unless first < end.
+UnitSet unitsTouchedBy(BlockSpan span);           // Includes units that are partly in the span.
+UnitSet unitsCoveredBy(BlockSpan span);           // Only units that are wholly in the span.
+
+std::vector<UnitRun> runsOf(const UnitSet& units);  // In ascending order.
 std::vector<uint32_t> unitsIn(const UnitSet& units);
 
 kj::Array<kj::byte> toBitmap(const UnitSet& units);
 // Returns kUnitsPerBlock bits, the lowest first.
 
-UnitSet fromBitmap(kj::ArrayPtr<const kj::byte> bitmap);  // Accepts a bitmap of any length.
+UnitSet fromBitmap(kj::ArrayPtr<const kj::byte> bitmap);
+// Accepts a bitmap of any length. Missing bits count as zero, and excess bits are ignored.
 
 }  // namespace dfs

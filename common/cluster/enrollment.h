@@ -22,7 +22,8 @@ struct Enrollment {
 
 Task<Enrollment> enroll(Env plain, Invitation invitation, std::string privateKey, std::string name,
                         uint64_t timeoutMs);
-// `plain.network` must be a network without authentication (newRealNetwork()). The caller saves the
-// private key before the call, and the result after it.
+// Asks the leader to certify this machine's key under the machine name `name`, and retries for
+// about `timeoutMs`. `plain.network` must be a network without authentication (newRealNetwork()).
+// The caller saves the private key before the call, and the result after it.
 
 }  // namespace dfs

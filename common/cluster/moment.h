@@ -17,8 +17,13 @@ struct Moment {
   uint64_t term = 0;
   uint64_t name = 0;  // The term's random name. Zero means that no position was ever received.
   uint64_t index = 0;
-  bool inGroup = false;  // schema::Moment explains this field and the next.
+  bool inGroup = false;
+  // The client or store that reports this position knows the cluster to have several name servers.
+
   uint64_t activeMs = 0;
+  // When the reporter last heard from a leader whose clients had changed something, in milliseconds
+  // since 1970, or zero. It reveals a group that stayed active after it was replaced (N10).
+
   bool operator==(const Moment&) const = default;
 
   void moveTo(Moment told) {  // Adopts the position that a new leader has sent.
@@ -54,6 +59,7 @@ inline constexpr unsigned kVersionBits = 53;
 // For view versions and epochs. JSON is exact to 53 bits.
 
 constexpr uint64_t firstAfter(uint32_t leap, unsigned bits) {
+  // Returns the lowest number of generation `leap`, for numbers that are `bits` wide.
   return uint64_t(leap) << (bits - kLeapBits);
 }
 constexpr uint32_t leapOf(uint64_t number, unsigned bits) {

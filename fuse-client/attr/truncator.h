@@ -18,6 +18,7 @@ class Truncator {
 
   Task<Outcome<Attr>> resize(kj::Own<File> file, SetAttr set, bool openForWrite, Caller caller,
                              kj::Own<Growth> undoes = {});
+  // `openForWrite` means that a writable descriptor stands in for the permission, as in ftruncate.
   // If `undoes` is given, fails with AGAIN if another call has changed the file since that growth.
 
   // These two handle the truncation that follows a failed O_DIRECT write (V10).

@@ -26,7 +26,7 @@ class AdmissionPolicy {
  private:
   struct Miss {
     uint64_t key = 0;
-    uint64_t at = 0, before = 0;  // The times of the range's last two misses.
+    uint64_t at = 0, before = 0;  // CacheIndex::now() at the range's last two misses.
   };
 
   const size_t missesMax_;

@@ -60,6 +60,8 @@ class File final : public kj::Refcounted {
   // These take over what the name server has sent.
   using Rows = capnp::List<schema::Row>::Reader;
   void loadMap(schema::Attr::Reader attr, Rows rows, bool complete);
+  // `complete` means that `rows` is the whole block map.
+
   void loadRowGroup(uint64_t group, Rows rows);
   void loadTimes(schema::Attr::Reader attr) { contents_.takeTimes(attr); }
 

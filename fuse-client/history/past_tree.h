@@ -91,6 +91,8 @@ class PastTree {
   Task<Outcome<std::string>> readlink(InodeId ino);
   Task<Outcome<kj::Array<kj::byte>>> getxattr(InodeId ino, std::string name);
   Task<Outcome<std::vector<std::string>>> listxattr(InodeId ino, bool trusted);
+  // Includes the names that begin with "trusted." only if `trusted` is set.
+
   Task<Outcome<std::vector<Listing>>> readdir(InodeId ino, uint64_t cookie, uint32_t entriesMax,
                                               bool attrs);
   Listing listingOf(const SnapshotInfo& snapshot, InodeId snap, InodeId directory) const;

@@ -38,6 +38,8 @@ class DirectoryLeases {
     // Tracks a request whose reply may grant leases, because a recall may overtake that reply.
    public:
     Question(DirectoryLeases& leases, schema::Command::Reader command, bool wants);
+    // With `wants`, the request asks for leases, if there is room for more.
+
     Question(DirectoryLeases& leases, InodeId directory);
     // For a request about the directory's entries.
 

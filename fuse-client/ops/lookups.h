@@ -25,6 +25,9 @@ class Lookups {
   KJ_DISALLOW_COPY(Lookups);
 
   kj::Promise<Outcome<Attr>> lookup(InodeId parent, std::string name, bool saved = false);
+  // With `saved`, a file that another mount has leased may be reported as last committed, without
+  // waiting for that mount (see Vfs::lookup()).
+
   Task<Outcome<bool>> isNameOf(EntryName name, InodeId ino);  // Counts no lookup.
   Task<Outcome<std::string>> readlink(InodeId ino);
 

@@ -23,6 +23,8 @@ class ReadCalls {
   kj::Promise<Outcome<kj::Array<kj::byte>>> read(FileHandle handle, uint64_t offset, uint32_t bytes,
                                                  ReadHow how = {});
   kj::Promise<Outcome<kj::Maybe<uint64_t>>> seek(FileHandle handle, uint64_t offset, bool data);
+  // Implements SEEK_DATA if `data` is set, and SEEK_HOLE otherwise. Null stands for ENXIO.
+
   bool leaveCopyToKernel(FileHandle from, uint64_t bytes);
   void closing(FileHandle handle);  // Must be called before the handle is released.
 

@@ -23,6 +23,8 @@ class Recovery final : public LeaseRecalls::Listener, public Journals::Listener 
   Recovery(Session& session, Mutations& mutations, KernelCache& kernel, FileTable& files,
            Locks& locks, SqliteFence& sqlite, FileLeases& leases, JournalReplay& replay,
            RecoveredCopies& copies, JournalBudget& budget, kj::TaskSet& tasks, bool recoversWork);
+  // Without `recoversWork`, interrupted unsynced work is lost instead of replayed.
+
   KJ_DISALLOW_COPY(Recovery);
 
   void sessionEnded(SessionId session);

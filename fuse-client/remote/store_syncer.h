@@ -25,7 +25,7 @@ class StoreSyncer final {
  private:
   struct SyncOne {
     Errno err = Errno::IO;
-    uint64_t since = 0;
+    uint64_t since = 0;  // The store's boot id (Y8), not a time.
     std::map<ChainId, uint64_t> servedFrom;
   };
   using SharedSync = std::shared_ptr<const SyncOne>;  // Thousands may wait for the same answer.

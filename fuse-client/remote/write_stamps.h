@@ -12,8 +12,8 @@ namespace dfs {
 
 struct BlockStamp {
   NodeId node;
-  uint64_t since = 0;
-  uint64_t servedFrom = 0;
+  uint64_t since = 0;       // The store's boot id (Y8), not a time.
+  uint64_t servedFrom = 0;  // The epoch since which the store has every acknowledged write.
   auto operator<=>(const BlockStamp&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 

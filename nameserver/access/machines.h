@@ -66,6 +66,7 @@ class Machines {
   Task<SecurityReply> rotate(RpcCaller caller);
   Task<SecurityReply> phrase(RpcCaller caller);
   Task<SecurityReply> token(RpcCaller caller, bool renew);
+  // Returns the token for status pages. With `renew`, replaces it first.
 
   bool awaitsRevocations(const RpcCaller& caller);
   // Returns true if the metadata was restored, and the stores may yet report that this caller is

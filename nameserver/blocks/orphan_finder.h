@@ -23,8 +23,11 @@ class OrphanFinder final : public BlockVisitor {
 
   Clock& clock_;
   BlockDeletion& cluster_;
-  Suspects previous_, current_;  // Their size is bounded. A later round finds what does not fit.
-  size_t count_ = 0;             // The number of blocks in both.
+  Suspects previous_, current_;
+  // The unreferenced blocks that the previous round and this one have seen. Their number is
+  // bounded; a later round finds what does not fit.
+
+  size_t count_ = 0;  // The number of blocks in both.
 };
 
 }  // namespace dfs

@@ -20,13 +20,18 @@ class GroupManager {
                std::function<void()> fallSilent);
   KJ_DISALLOW_COPY(GroupManager);
 
-  // These implement the methods of schema::Group.
+  // These implement the methods of schema::Group, which lists their errors. With `planOnly`, a call
+  // checks the request and changes nothing.
   Task<GroupAnswer> join(Applicant applicant, bool isNew);
-  Task<GroupAnswer> admit(Applicant applicant);  // Decides whether the applicant gets a snapshot.
+  // Updates a member's name and addresses. With `isNew`, adds an unknown applicant as a standby.
+
+  Task<GroupAnswer> admit(Applicant applicant);  // Decides if the applicant gets a Raft snapshot.
   Task<GroupAnswer> remove(MemberId member, bool planOnly);
-  Task<GroupAnswer> lead(MemberId member);
-  Task<GroupAnswer> finalize(bool planOnly);
+  Task<GroupAnswer> lead(MemberId member);    // Transfers leadership to that member.
+  Task<GroupAnswer> finalize(bool planOnly);  // Raises the metadata format.
   GroupAnswer reserve(const std::string& name, uint32_t membersMax);
+  // Keeps a place for a minute for the name server `name`, which is about to join. Fails with
+  // REFUSED if members and other reservations already number `membersMax`, or fill the group.
 
   Task<void> handOver();
   // Transfers leadership to the best successor, if this member leads and there is a successor.
@@ -51,10 +56,12 @@ class GroupManager {
   // Runs before lead() transfers leadership, to prepare the sessions (M7).
 
   const std::function<void()> fallSilent_;
+  // Stops this leader's Raft messages until the others have had time to elect another.
+
   std::map<std::string, uint64_t> reservedUntilMs_;
   FifoLock turn_;
-  kj::Promise<GroupAnswer> maintenance_ = nullptr;
-  kj::Promise<void> maintaining_;
+  kj::Promise<GroupAnswer> maintenance_ = nullptr;  // The latest run of maintain().
+  kj::Promise<void> maintaining_;                   // Runs maintainForever().
 };
 
 }  // namespace dfs

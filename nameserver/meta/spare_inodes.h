@@ -13,13 +13,17 @@ namespace dfs::meta {
 
 inline constexpr size_t kSpareRangesPerMachineMax = 1024;  // The highest ranges are kept.
 
-// Unless the session is live and restricted, the next three do nothing, or return true.
 void keepSpareInodes(Store& store, SessionId session);
-bool mayReplayInode(Store& store, SessionId session, InodeId ino);
+// Makes a restricted session's unused numbers spare numbers of its machine. Call this at an
+// eviction, before the session's record is erased. Does nothing for any other session.
 
-// A replay uses the numbers in ascending order, so spendSpareInode() also spends the lower numbers
-// of the range.
+bool mayReplayInode(Store& store, SessionId session, InodeId ino);
+// Returns false if the session is live and restricted, and `ino` is no spare number of its machine.
+
 void spendSpareInode(Store& store, SessionId session, InodeId ino);
+// Removes `ino` from the spare numbers of the session's machine, and with it the lower numbers of
+// its range, because a replay uses them in ascending order. Does nothing unless the session is live
+// and restricted.
 
 void dropSpareInodes(Store& store, const MachineId& machine);
 // Call this when the machine is revoked.

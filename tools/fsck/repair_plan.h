@@ -19,5 +19,6 @@ struct Repairs {
 };
 
 Repairs planRepairs(const Checked& checked, bool discardKept);
+// With `discardKept`, the plan also deletes the blocks kept since a restore of the metadata.
 
 }  // namespace dfs::fsck

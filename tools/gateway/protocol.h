@@ -20,7 +20,7 @@ class Probes {
 
 struct Backend {
   Env& env;
-  const Door& door;
+  const Door& door;  // The gateway's access policy.
   Services& services;
   ClusterWatch& cluster;
   Probes& probes;
@@ -41,7 +41,8 @@ class Protocol {
 using NewProtocol = kj::Own<Protocol> (*)(Backend backend);
 
 Task<Tree> servedTree(TreeHost& host, const Identity& identity, bool isVisitor);
-// Works like treeOf(), but its 404 does not name the path, since a token's holder knows that
-// directory only as "/".
+// Returns the subtree that the identity may see, like treeOf() in state/identity.h. But its 404
+// does not name the path, since a token's holder knows that directory only as "/". `isVisitor`
+// means that the request has no token, and only chooses the message.
 
 }  // namespace dfs::gateway

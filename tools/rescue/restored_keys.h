@@ -21,7 +21,9 @@ std::string secretForBackup(const DumpInfo& backup, const LoadOptions& options);
 
 void restoreKeys(Env& env, kj::WaitScope& scope, const std::string& secret, bool isNew,
                  const std::vector<std::string>& paths);
-// Takes over the revocations of the stores among `paths` (A12).
+// Restores the cluster's authority from `secret`, and takes over the revocations of the stores
+// among `paths` (A12). `isNew` means that the secret was just generated, so its recovery phrase is
+// printed.
 // REQUIRES: loadNames() has filled env.disk.
 
 }  // namespace dfs

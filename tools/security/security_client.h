@@ -39,6 +39,8 @@ class SecurityClient {
   SecurityAnswer prepare();
   SecurityAnswer phrase();
   SecurityAnswer token(bool renew);
+  // Asks for the token for status pages. With `renew`, the leader replaces it first.
+
   std::string statusJson();
   status::Security status();
   status::Cluster clusterStatus();  // Calls Admin.status.

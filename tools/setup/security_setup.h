@@ -41,6 +41,9 @@ class SecuritySetup {
 
   bool isSecure() const { return converted_ || cluster_->security != SecurityMode::OPEN; }
   void printPhrase(bool created);
+  // For an init, prints the recovery phrase if this run has `created` or converted the cluster, and
+  // otherwise says which command prints it.
+
   void printNextStep();
 
  private:

@@ -30,6 +30,8 @@ class Services {
   // Returns the last message in the daemon's log, and says where the rest is.
 
   virtual void startAtBoot(const Daemon& daemon, bool wanted, Rollback& rollback) = 0;
+  // Enables the daemon's start at boot if `wanted` is set, and disables it otherwise.
+
   virtual void mountAtBoot(const std::string& source, const std::string& mountPoint,
                            Rollback& rollback) = 0;
   virtual void replaceMountSource(const std::string& mountPoint, const std::string& source,

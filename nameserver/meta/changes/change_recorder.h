@@ -31,6 +31,8 @@ class ChangeRecorder {
 
   // Call these after the change. A command that calls one of them must succeed.
   void created(const Inode& inode, InodeId directory, Bytes name, bool isLink = false);
+  // `isLink` means that link() has given the name to an inode that existed already.
+
   void removed(const Inode& inode, InodeId directory, Bytes name);
   void moved(schema::Rename::Reader rename, const Inode& inode, const Inode* other);
   void changed(const Inode& inode, Change::Detail detail = Change::Detail::NONE);

@@ -18,7 +18,7 @@ namespace dfs::meta {
 
 struct OldView {
   uint64_t snapshot = 0;  // Zero selects the history at the time `at`.
-  uint64_t at = 0;
+  uint64_t at = 0;        // In nanoseconds since 1970.
 };
 
 class OldDataAccess {

@@ -2,7 +2,7 @@
 // The load that clients cause: recent rates of each session, and totals for metrics
 // (docs/design/load.md).
 //
-// Thread: the loop's. Memory only: a new leader starts from zero. Times are bootMs.
+// Thread: the loop's. Memory only: a new leader starts from zero. Times are from Clock::bootMs().
 
 #include "common/base/load.h"
 #include "common/status/load.h"
@@ -17,6 +17,8 @@ class SessionLoad {
  public:
   void called() { ++calls_; }
   void renewed(uint64_t nowMs, std::optional<LoadReport> report);
+  // Call this when the session renews. It updates the call rate, and `report`, if the client has
+  // sent one, replaces the previous report.
 
   uint64_t calls() const { return calls_; }
   status::ClientRates rates(uint64_t nowMs) const;

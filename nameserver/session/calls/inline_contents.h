@@ -12,7 +12,7 @@
 namespace dfs {
 
 inline constexpr size_t kInlineTargetBytesMax = 256;
-// With this limit, the targets in a page take no more room than its names may take.
+// With this limit, the targets in a page of a listing take no more room than its names may take.
 
 template <typename Reply>
 void addBlockMapIfSmall(Queries& queries, const InodeAttr& attr, Reply reply) {

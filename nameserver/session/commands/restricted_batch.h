@@ -4,8 +4,8 @@
 // Thread: the loop's. Owner: the batch, until it is applied. The constructor's arguments outlive
 // this object.
 // Invariants:
-//   1. Each inode of a command either exists and may be held by the session, or is created earlier
-//      in the batch, with a number that nobody else can use.
+//   1. Each inode of a command either exists and is leased to the session, which may hold that
+//      lease, or is created earlier in the batch, with a number that nobody else can use.
 //   2. No command gives an inode a privilege, or moves an inode out of the session's sight or under
 //      another quota. So the verdicts hold whichever of the earlier commands fail.
 // REQUIRES: no other batch of the session is in flight.
@@ -25,16 +25,21 @@ class RestrictedBatch {
  public:
   RestrictedBatch(Queries& queries, LeaseTable& leases, QuotaAdmission& quotas,
                   const LiveSession& session, size_t sessionsOfMachine);
+  // `sessionsOfMachine` counts the sessions of that session's machine. It bounds how far the batch
+  // may exceed a quota (QuotaAdmission::overdraw()).
+
   KJ_DISALLOW_COPY(RestrictedBatch);
 
   // Fails with PERM if a restricted session may not queue such a command, with STALE if the command
-  // concerns an inode that the session may not hold, with INVAL if the new inode's number is not
-  // the session's, and with X_DEV or QUOTA if a quota (for X_DEV, also a storage policy) is in the
-  // way.
+  // concerns an inode whose lease the session lacks or may not hold, with INVAL if the new inode's
+  // number is not the session's, with X_DEV if a rename leads under another quota or storage
+  // policy, and with QUOTA if a new inode exceeds a quota by too much.
   Errno admit(Confinement& confinement, schema::Command::Reader command);
+
   bool isStillAdmitted(Confinement& confinement);
   // Repeats the checks after a wait, during which leases may have been lost.
   bool mayMoveDirectory() const { return mayMoveDirectory_; }
+  // Returns whether the source of an admitted rename was an existing directory.
 
  private:
   using Move = std::pair<InodeId, InodeId>;

@@ -30,7 +30,7 @@ class DirectoryWatches {
 
   void add(SessionId id, InodeId directory);
   void removeAll(SessionId id);
-  size_t countOf(SessionId id) const;
+  size_t countOf(SessionId id) const;  // Returns how many directories the session watches.
   size_t size() const { return watchers_.size(); }
   bool isWatched(InodeId directory) const { return watchers_.contains(directory.value); }
 
@@ -39,7 +39,8 @@ class DirectoryWatches {
   // `directory` if it is known, to save a lookup.
   std::vector<SessionId> watchersOf(InodeId file);
   void exclude(InodeId file);
-  // For some time, no directory's registration covers the file.
+  // Stops directories' registrations from covering the file, until later exclusions displace this
+  // one (see kExcludedMin).
   // REQUIRES: the file has a registration of its own for each session that may cache it.
 
  private:

@@ -3,7 +3,8 @@
 // what exceeds the totals. This class covers what the state machine cannot know, such as
 // reservations (Q4, Q5).
 //
-// Thread: the loop's. Owner: Sessions, for one term. Commands outlive the promises.
+// Thread: the loop's. Owner: Sessions, for one term. A `command` must outlive the returned promise.
+// A quota is identified by the inode of its directory.
 
 #include "nameserver/session/leases/lease_barrier.h"
 #include "nameserver/session/quotas/quota_ledger.h"
@@ -28,13 +29,16 @@ class QuotaAdmission {
   InodeId linkedAcross(schema::Command::Reader command);
   // The same for the link of an O_TMPFILE file. Returns 0 if the file's quota does not change.
 
-  // Each of these waits two seconds at most.
+  // The next six functions give up waiting after two seconds; makeRoom() may wait twice.
   Task<Errno> checkClone(schema::Command::Reader command);
   // Fails with QUOTA if deleted files that are still open take up the room that the clone needs
   // (Q6).
   Task<Errno> checkSetxattr(SessionId session, schema::Command::Reader command);
   // Fails with QUOTA if the attribute exceeds a quota's metadata limit, counting such files too.
   Task<void> makeRoom(SessionId session, schema::Command::Reader command);
+  // Calls awaitRemovals() for what the command adds, and awaitReservations() if that then fits.
+  // It does not report whether there is room.
+
   kj::Promise<void> awaitRemovals(SessionId session, const QuotaLedger::Chain& quotas,
                                   Usage needed);
   // If `needed` does not fit, waits for the removals that other clients have made under the full
@@ -61,7 +65,8 @@ class QuotaAdmission {
   Outcome<std::vector<kj::Own<InFlight>>> overdraw(const MachineId& machine, size_t sessions,
                                                    schema::Command::Reader command);
   // Admits an exempt command of a restricted machine. Fails with QUOTA if the machine has gone
-  // further over a limit than all the reservations of its sessions could explain.
+  // further over a limit than all the reservations of its sessions could explain. `sessions` is
+  // their number. Keep the result until the command has been applied.
   Outcome<std::vector<kj::Own<InFlight>>> overdrawByCreate(const MachineId& machine,
                                                            size_t sessions, InodeId directory);
   // Likewise, for one new inode anywhere under that directory's quotas.
@@ -73,6 +78,7 @@ class QuotaAdmission {
   };
   struct Overdraft {
     Usage inFlight, spent;
+    // `spent` is what the machine was admitted beyond the limit since the quota was last within it.
   };
   Outcome<std::vector<kj::Own<InFlight>>> overdraw(const MachineId& machine, size_t sessions,
                                                    QuotaLedger::Chain quotas, Usage amount);

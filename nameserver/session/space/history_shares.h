@@ -31,7 +31,7 @@ class HistoryScan {
  public:
   struct Entry {
     InodeId ino;
-    uint64_t until;
+    uint64_t until;  // When the entry ended, in nanoseconds since 1970.
     HistoryConsumer consumer;
     uint64_t bytes;
   };

@@ -21,8 +21,8 @@ struct Target {
 };
 
 Target parseTarget(std::string_view url);
-// Takes "/a/b?c=d", or a whole URL, whose scheme and host are ignored. The query parameter `at-hex`
-// is decoded and stored as `at`.
+// Takes "/a/b?c=d", or a whole URL, whose scheme and host are ignored. The query parameter `at`
+// selects a time or a snapshot; `at-hex` is decoded from hexadecimal and stored as `at`.
 
 std::string_view withoutHost(std::string_view url);
 std::string percentDecoded(std::string_view text);
@@ -32,6 +32,8 @@ bool isOnHost(std::string_view url, std::string_view host);
 
 Query parseQuery(std::string_view text);  // A plus stays a plus, since times can contain one.
 std::string queryText(const Query& query);
+// The inverse of parseQuery(). The result has no leading "?".
+
 std::string_view queryOf(std::string_view url);  // Returns what follows the "?".
 std::vector<std::string> formValues(std::string_view form, std::string_view key);
 // Returns all values of a field in an HTML form's query or body, where a plus means a space.
@@ -42,8 +44,10 @@ std::string hexDecoded(std::string_view digits);
 void checkName(std::string_view name);
 // Refuses "", ".", "..", and a name with '/', NUL or more than 255 bytes.
 
-std::string pathOf(const Names& names);                 // Returns a path like "/a/b", unescaped.
-std::string urlOf(const Names& names, bool directory);  // "/a%20b/"
+std::string pathOf(const Names& names);  // Returns a path like "/a/b", unescaped.
+std::string urlOf(const Names& names, bool directory);
+// Returns an escaped path like "/a%20b". With `directory`, it ends in a slash.
+
 Names joined(Names first, const Names& second);
 bool isWithin(const Names& path, const Names& top);  // Also true if the paths are equal.
 

@@ -62,6 +62,7 @@ Html restoreForm(const Context& context, const std::string& path, const std::str
 // restore overwrites, and is not set for the trash.
 
 Html crumbs(const Context& context, bool directory);
+// Returns links to each part of the context's path. `directory` says whether the last part is one.
 
 Html fillBar(Fill fill);     // Empty if there is no limit.
 Html bytesGauge(Fill fill);  // Shows a text like "1.0 GiB of 10.0 GiB", and the bar.

@@ -22,6 +22,8 @@ inline constexpr const char* kJsonFootOfPart = "\n],\"more\":true}\n";
 
 std::string jsonSnapshots(const Names& directory, const std::vector<page::Snapshot>& snapshots);
 std::string jsonQuotas(const Names& directory, const std::vector<page::Quota>& quotas, bool more);
+// `more` means that the list is incomplete.
+
 std::string jsonSettings(const Names& directory, const page::FolderSettings& settings);
 std::string jsonTokens(const std::vector<page::TokenRow>& tokens);
 std::string jsonCreatedToken(const std::string& id, const std::string& secret);
