@@ -9,14 +9,16 @@ namespace dfs::page {
 
 struct FolderSettings {
   struct Schedule {
-    uint32_t everySec = 0, keep = 0;
-    std::string by;
-    bool paused = false;
+    uint32_t everySec = 0, keep = 0;  // `keep` is a number of snapshots.
+    std::string by;                   // Who has set the schedule, as text to show.
+    bool paused = false;              // A retention rule has paused the schedule.
   };
 
-  TreeUsage usage;
-  bool isDefault = false;  // the limits are those that its parent sets for each subdirectory
-  uint64_t eachBytes = 0, eachInodes = 0;  // those that it sets itself; 0: none
+  TreeUsage usage;         // Includes the directory's own limits.
+  bool isDefault = false;  // The limits are those that the parent sets for each subdirectory.
+  uint64_t eachBytes = 0, eachInodes = 0;
+  // The limits that this directory sets for each of its subdirectories. Zero means no limit.
+
   std::vector<Schedule> schedules;
 };
 
