@@ -39,9 +39,12 @@ dfs_prefer_static(CAPNP_RPC libcapnp-rpc.a ${CAPNP_RPC_LIBDIR}/libcapnp.a ${CAPN
 include(${CMAKE_CURRENT_LIST_DIR}/prelude.cmake)
 find_program(DFS_CCACHE ccache)
 if(DFS_CCACHE)
-  # With these settings ccache stores what uses precompiled headers, and clones in different directories share their results.
-  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_DEPEND=1 CCACHE_NOHASHDIR=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros ${DFS_CCACHE})
+  # With these settings ccache stores what uses precompiled headers.
+  set(settings CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU) # Clones share their results. Clang's precompiled headers only work in their own clone.
+    list(APPEND settings CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1)
+  endif()
+  set(CMAKE_C_COMPILER_LAUNCHER env ${settings} ${DFS_CCACHE})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
   set(CMAKE_UNITY_BUILD_RELOCATABLE ON)
 endif()
@@ -60,7 +63,7 @@ add_compile_options(-Wall -Wextra -Wno-unused-parameter -D_FILE_OFFSET_BITS=64 -
 dfs_compiler_options(Clang -Wshadow -Wno-missing-designated-field-initializers)
 dfs_compiler_options(GNU -Wshadow=local -Wno-missing-field-initializers)
 # False alarms: about coroutines in unity builds, the inside of kj::Maybe and kj::Array, and GoogleTest's macros under an `if`.
-dfs_compiler_options(GNU -Wno-subobject-linkage -Wno-maybe-uninitialized -Wno-array-bounds -Wno-dangling-else)
+dfs_compiler_options(GNU -Wno-subobject-linkage -Wno-maybe-uninitialized -Wno-array-bounds -Wno-free-nonheap-object -Wno-dangling-else)
 # By default GCC collects its garbage from 128 MiB on, which the precompiled headers alone exceed.
 dfs_compiler_options(GNU --param=ggc-min-heapsize=800000 --param=ggc-min-expand=60)
 dfs_compiler_options(Clang "SHELL:-Xclang -fno-pch-timestamp") # ccache keeps its results when the edit of a header is undone.

@@ -1,5 +1,5 @@
 # cmake -Dversion=[VERSION] -Doutput=FILE -P write_version.cmake: writes the source of dfs_version, unless it is up to date.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 if(NOT version)
   execute_process(COMMAND bash ${CMAKE_CURRENT_LIST_DIR}/../version.sh OUTPUT_VARIABLE version OUTPUT_STRIP_TRAILING_WHITESPACE
                   COMMAND_ERROR_IS_FATAL ANY)
