@@ -3,7 +3,7 @@
 # Arguments select checks of coherence.py.
 . "$(dirname "$0")/lib.sh"
 up --stores 3 --mounts 2 --replicas 2
-[ "$PROFILE" = default ] || COHERENCE_ROUNDS=${COHERENCE_ROUNDS:-300} # `tests/run.sh release` gives every profile 1000
+[ "$PROFILE" = default ] || COHERENCE_ROUNDS=${COHERENCE_ROUNDS:-300} # `tests/run.sh nightly` gives every profile 1000
 say "rounds"
 python3 "$here/coherence.py" "$M1" "$M2" "${COHERENCE_ROUNDS:-1000}" "$@"
 fsck_clean

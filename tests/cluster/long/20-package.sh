@@ -9,8 +9,6 @@ source=$(realpath "$here/../..")
 . "$source/tests/chroot.sh"
 lower=0.1.9
 get='apt-get -y -q --no-install-recommends'
-# Without these, ccache stores nothing that uses a precompiled header.
-CLEAN_ENV+=('CCACHE_SLOPPINESS=pch_defines,time_macros' 'DEB_CXXFLAGS_APPEND=-Xclang -fno-pch-timestamp')
 
 logged() { "$@" > "$ROOT/out" 2>&1 || fail "$*: $(tail -n 40 "$ROOT/out")"; }
 on() { # NUMBER COMMAND: as typed on that machine
@@ -88,6 +86,7 @@ build() {
   say "$suite: building from a checkout, and a lower version from a URL"
   bootstrap "$suite" > /dev/null
   copy_chroot "$CHROOTS/$suite-base" "$builder"
+  [ -e "$builder/opt/dfs-toolchain" ] || "$source/packaging/install-toolchain.sh" "$builder"
   clone_into "$builder" "$source"
   logged inside "$builder" "apt-get update; $get install git ccache; /src/dfs/packaging/deb.sh"
   [ "$(git -C "$builder/src/dfs" status --porcelain --ignored)" = '!! out/' ] || fail "the checkout is not clean"
@@ -167,6 +166,7 @@ three_machines() {
 make_quickstart() { # CHROOT
   [ ! -e "$1/.installed" ] || return 0
   copy_chroot "$CHROOTS/$suite-builder" "$1"
+  rm "$1"/usr/local/bin/{gcc,g++}-16 # The last release cannot use conda-forge's GCC.
   clone_into "$1" "$source"
   # Without the optimiser it is built sooner.
   logged inside "$1" "cd /src/dfs; git checkout -q 9cc607d; CCC_OVERRIDE_OPTIONS='# O0' packaging/quickstart.sh /mnt/dfs; dfs umount /mnt/dfs"

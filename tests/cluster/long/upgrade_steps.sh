@@ -12,7 +12,8 @@ build_old_release() { # Prints the directory of its build, which is made once, i
     say "building $commit" >&2
     mkdir -p "$tree"
     { git -C "$here/../.." archive $commit | tar -x -C "$tree"; } || fail "this checkout has no commit $commit"
-    (cd "$tree" && cmake --preset release && ninja -C build/release dfs dfs-mount dfs-storaged dfs-nameserver) &> "$ROOT/build.log" ||
+    (cd "$tree" && CFLAGS=--sysroot=/ CXXFLAGS=--sysroot=/ cmake --preset release -DDFS_TESTS=OFF &&
+      ninja -C build/release dfs dfs-mount dfs-storaged dfs-nameserver) &> "$ROOT/build.log" ||
       fail "$(tail -n 30 "$ROOT/build.log")"
     touch "$tree/built"
   fi
