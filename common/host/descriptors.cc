@@ -62,7 +62,8 @@ std::vector<kj::AutoCloseFd> receiveDescriptors(int socket) {
 kj::AutoCloseFd listenUnix(const std::string& path, mode_t mode) {
   kj::AutoCloseFd listener(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   sockaddr_un address{AF_UNIX, {}};
-  path.copy(address.sun_path, sizeof address.sun_path - 1);
+  KJ_REQUIRE(path.size() < sizeof address.sun_path, "the path of a socket is too long", path);
+  path.copy(address.sun_path, path.size());
   unlink(address.sun_path);
   KJ_SYSCALL(bind(listener, reinterpret_cast<sockaddr*>(&address), sizeof address));
   KJ_SYSCALL(chmod(address.sun_path, mode));
