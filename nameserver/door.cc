@@ -299,8 +299,7 @@ class Door final : public schema::NameDoor::Server {
          clock.bootMs() < untilMs && !member.mustRecover();) {
       if (member.leader() != nullptr) co_return kj::mv(self);
       if (!replicator.leading()) break;
-      co_await member.changed().exclusiveJoin(
-          clock.timer().afterDelay(kLookAgainMs * kj::MILLISECONDS));
+      co_await member.changed().exclusiveJoin(clock.sleep(kLookAgainMs));
     }
     co_return kj::heap<LeaderlessDoor>(*doors_);
   }

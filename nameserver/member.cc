@@ -113,7 +113,7 @@ Task<void> Member::rememberPeers() {
     if (failure == nullptr) saved = kj::mv(peers);
     KJ_IF_MAYBE(e, failure) {
       KJ_LOG(WARNING, "cannot record the other name servers", sentenceOf(*e));
-      co_await env_.clock.timer().afterDelay(kAgainMs * kj::MILLISECONDS);
+      co_await env_.clock.sleep(kAgainMs);
     }
   }
 }
@@ -281,7 +281,7 @@ Task<void> Member::raiseOldFormat() {
       KJ_LOG(WARNING, "requests wait until a majority of the name servers is upgraded",
              kPreviousRelease);
     }
-    co_await env_.clock.timer().afterDelay(kPollMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kPollMs);
   }
   auto err = co_await raiseFormat(kServedFormatMin);
   KJ_REQUIRE(err == Errno::OK, "the metadata format cannot be raised", nameOf(err));
@@ -308,7 +308,7 @@ Task<void> Member::leapAhead(uint32_t seen) {
          "this name server was restored from an older copy of its data: later changes are "
          "missing. All sessions end, and it continues with ids that were never used",
          leap);
-  co_await env_.clock.timer().afterDelay(kSessionPeriodMs * kj::MILLISECONDS);
+  co_await env_.clock.sleep(kSessionPeriodMs);
   auto proposed =
       proposeOwn([leap](schema::Command::Do::Builder what) { what.setLeapAhead(leap); });
   auto err = co_await kj::mv(proposed);

@@ -15,7 +15,7 @@ Leader* leaderOf(Doors& doors) {
 
 Task<void> awaitRevocations(kj::Own<Doors> doors, RpcCaller caller) {
   while (leaderOf(*doors) != nullptr && leaderOf(*doors)->machines.awaitsRevocations(caller)) {
-    co_await doors->env.clock.timer().afterDelay(kRevocationsPollMs * kj::MILLISECONDS);
+    co_await doors->env.clock.sleep(kRevocationsPollMs);
   }
   if (leaderOf(*doors) == nullptr ||
       doors->env.network.trust()->revoked().contains(caller.machine)) {

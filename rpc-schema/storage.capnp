@@ -159,7 +159,7 @@ interface BlockReplica {
       -> (err :T.Errno, stamps :List(Stamp), acceptsHoles :Bool, shared :Data);
   # A whole block in pieces, in order; it replaces what is here with `last`. request: the update that
   # is part of these bytes, if any, so that its repeat is known.
-  # hole: bytes of zeros left out between the previous piece and `offset`; only after an answer with acceptsHoles.
+  # hole: bytes of zeros left out between the previous piece and `offset`. acceptsHoles is always true, for release 0.12.0.
   # A lost unit comes as zeros with kLostSum (B5).
   # sharing, with the first piece: the answer's `shared` is a bitmap of the units that the receiver has taken from those blocks; they may be
   # left out like holes. allocated, with the last piece: a bitmap of the units that have space.

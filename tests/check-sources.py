@@ -100,7 +100,7 @@ WRAPPED = {
 # The old store formats are in the layer of storaged/block, of which only these files use them.
 LEGACY = 'storaged/block/legacy/'
 LEGACY_USERS = ['storaged/block/' + name for name in
-                'block_index.h checkpointer.cc disk_block_store.cc disk_block_store.h index_kv.h recovery.cc'.split()]
+                'block_index.h disk_block_store.cc disk_block_store.h index_kv.h recovery.cc'.split()]
 
 # Chance is handed in: these stand only where the host is wrapped, and in programs' mains.
 HOST_CALLS = re.compile(

@@ -25,6 +25,8 @@ class Clock {
   // CLOCK_BOOTTIME in milliseconds: what lease arithmetic reads (T1).
   virtual Time wallTime() = 0;
   // For attributes and logs.
+
+  kj::Promise<void> sleep(uint64_t ms) { return timer().afterDelay(ms * kj::MILLISECONDS); }
 };
 
 class Random {

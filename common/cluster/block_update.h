@@ -40,12 +40,10 @@ struct BlockUpdate {
     return !spans.empty() && spans[0].offset == 0 && spans[0].bytes >= length;
   }
   bool isPlain() const {
-    // A plain update writes a single span. Daemons of every release understand it.
+    // A plain update writes a single span.
     return spans.size() == 1 && !hasBase() && hole.bytes == 0 && allocate.bytes == 0;
   }
   bool hasBase() const { return base != BlockId(); }
-  bool needsFinalFormat() const { return hasBase() || allocate.bytes != 0; }
-  // Returns whether the update needs a store format that rules out a rollback (B9).
 
   Errno checkShape() const;  // Fails with INVAL or TOO_LARGE.
 };

@@ -112,9 +112,7 @@ class LeaderLink::Impl final {
     kj::Promise<void> keeping = nullptr;
   };
 
-  kj::Promise<void> delay(uint64_t ms) {
-    return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
-  }
+  kj::Promise<void> delay(uint64_t ms) { return env_.clock.sleep(ms); }
 
   capnp::Capability::Client handOut() {
     handedOut_ = true;

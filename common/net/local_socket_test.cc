@@ -174,7 +174,7 @@ TEST(LocalSocket, APeerFallsBackToTcpAndReturnsWithTheSocket) {
   Peer peer(w.client.env, textsOf({w.address}));
   for (auto local : {LocalSocket::ON, LocalSocket::OFF, LocalSocket::ON}) {
     w.start(w.address, local);
-    while (peer.isConnected()) w.wait(w.clock.timer().afterDelay(1 * kj::MILLISECONDS));
+    while (peer.isConnected()) w.wait(w.clock.sleep(1));
     w.echo(w.wait(peer.connected()));
     EXPECT_EQ(w.server->localConnectionCount(), local == LocalSocket::ON ? 1U : 0U);
   }

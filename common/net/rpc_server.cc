@@ -60,9 +60,7 @@ class ListeningServer final : public StoreRpcServer {
     kj::Promise<void> deadline = nullptr;  // of a stranger
   };
 
-  kj::Promise<void> delay(uint64_t ms) {
-    return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
-  }
+  kj::Promise<void> delay(uint64_t ms) { return env_.clock.sleep(ms); }
 
   void listenLocally() {
     auto* sockets = localSocketsOf(env_.network);

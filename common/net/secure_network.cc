@@ -143,11 +143,10 @@ class SecureNetwork final : public NetworkWithLocalSockets {
     if (socket.get() == nullptr || trust_.keys() == nullptr) co_return;
     kj::Promise<kj::Own<kj::AsyncIoStream>> handshake = authenticateLocalServer(
         sockets, kj::mv(socket), trust_.identityFor(*trust_.keys()), secured.server);
-    auto late = clock_.timer()
-                    .afterDelay(kLocalHandshakeMs * kj::MILLISECONDS)
-                    .then([]() -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
-                      return notConnected("no answer on the local socket");
-                    });
+    auto late =
+        clock_.sleep(kLocalHandshakeMs).then([]() -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
+          return notConnected("no answer on the local socket");
+        });
     auto tried = co_await attempt(handshake.exclusiveJoin(kj::mv(late)));
     KJ_IF_MAYBE(stream, tried.value) secured.stream = kj::mv(*stream);
   }
@@ -189,7 +188,7 @@ class SecureNetwork final : public NetworkWithLocalSockets {
 
   Task<void> upgradeForever() {
     for (;;) {
-      co_await clock_.timer().afterDelay(kKeysReloadMs * kj::MILLISECONDS);
+      co_await clock_.sleep(kKeysReloadMs);
       trust_.reload();
       std::set<std::string> addresses;
       for (auto& one : dialed_->all) {
@@ -199,8 +198,7 @@ class SecureNetwork final : public NetworkWithLocalSockets {
       }
       kj::Vector<kj::Promise<void>> probes;
       for (auto& address : addresses) probes.add(upgrade(address));
-      co_await kj::joinPromises(probes.releaseAsArray())
-          .exclusiveJoin(clock_.timer().afterDelay(kTlsProbeMs * kj::MILLISECONDS));
+      co_await kj::joinPromises(probes.releaseAsArray()).exclusiveJoin(clock_.sleep(kTlsProbeMs));
     }
   }
 

@@ -2,6 +2,7 @@
 
 #include "common/base/aligned_bytes.h"
 #include "common/base/checksum.h"
+#include "common/base/little_endian.h"
 
 #include <capnp/serialize-packed.h>
 #include <rpc-schema/dump.capnp.h>
@@ -32,12 +33,6 @@ std::optional<bool> isEnd(Bytes body) {
 
 }  // namespace
 
-uint64_t numberOf(Bytes littleEndian) {
-  uint64_t value = 0;
-  for (auto i = littleEndian.size(); i-- > 0;) value = value << 8 | littleEndian[i];
-  return value;
-}
-
 Task<bool> isIntact(kj::Own<DiskFile> file) {
   auto read = readFrames(*file, [](Bytes) { return kj::READY_NOW; });
   co_return co_await kj::mv(read);
@@ -49,11 +44,11 @@ Task<bool> readFrames(DiskFile& file, kj::Function<kj::Promise<void>(Bytes body)
   for (uint64_t offset = kMagic.size(), sum = 0;;) {
     auto head = co_await readUncached(&file, offset, kLengthBytes + kSumBytes);
     if (head.size() == 0) co_return false;
-    auto length = numberOf(head.slice(0, kLengthBytes));
+    auto length = loadLittleEndian(head.slice(0, kLengthBytes));
     if (length == 0 || length > kFrameBytesMax) co_return false;
     auto body = co_await readUncached(&file, offset + head.size(), length);
     sum = checksum(body, sum);
-    if (sum != numberOf(head.slice(kLengthBytes, head.size()))) co_return false;
+    if (sum != loadLittleEndian(head.slice(kLengthBytes, head.size()))) co_return false;
     offset += head.size() + length;
     auto isLast = isEnd(body);
     if (!isLast) co_return false;

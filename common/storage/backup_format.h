@@ -15,8 +15,6 @@ namespace dfs::backup_format {
 inline constexpr std::string_view kMagic = "DFSNAMES";
 inline constexpr size_t kLengthBytes = 4, kSumBytes = 8;
 
-uint64_t numberOf(Bytes littleEndian);
-
 Task<bool> readFrames(DiskFile& file, kj::Function<kj::Promise<void>(Bytes body)> take);
 // Works like isIntact(), and also hands each verified frame to `take`.
 

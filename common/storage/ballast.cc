@@ -79,7 +79,7 @@ Task<Errno> Ballast::tryOn(kj::Function<kj::Promise<Errno>()> write) {
   for (;;) {
     err = co_await write();
     if (err != Errno::NO_SPACE) co_return err;
-    co_await env_.clock.timer().afterDelay(kTryMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kTryMs);
   }
 }
 

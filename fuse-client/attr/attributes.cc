@@ -155,8 +155,7 @@ bool Attributes::passesStuck(File& file, AttrPurpose purpose) {
 }
 
 Task<void> Attributes::whenStuck(kj::Own<File> file, AttrPurpose purpose) {
-  while (!passesStuck(*file, purpose))
-    co_await session_.clock().timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+  while (!passesStuck(*file, purpose)) co_await session_.clock().sleep(kBeatMs);
 }
 
 kj::Promise<void> Attributes::unlessStuck(File& file, AttrPurpose purpose, kj::Promise<void> work) {
@@ -200,7 +199,7 @@ Task<std::optional<Attr>> Attributes::besideWrites(kj::Own<File> file, Attr attr
 }
 
 kj::Promise<Errno> Attributes::withinStatTime(kj::Promise<Errno> work) {
-  auto late = session_.clock().timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
+  auto late = session_.clock().sleep(files_.waits().statMs);
   return work.exclusiveJoin(late.then([]() { return Errno::TIMED_OUT; }));
 }
 

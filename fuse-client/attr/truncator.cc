@@ -57,7 +57,7 @@ Task<bool> Truncator::isProgramsCut(kj::Own<File> file, uint64_t size, int32_t t
   KJ_IF_MAYBE(callers, kernel_.callers()) {
     auto now = callers->truncating(tid);
     while (now == InCall::RUNS) {
-      co_await clock_.timer().afterDelay(1 * kj::MILLISECONDS);
+      co_await clock_.sleep(1);
       now = callers->truncating(tid);
     }
     if (now != InCall::UNSEEN) co_return now == InCall::YES;

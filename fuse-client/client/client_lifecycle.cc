@@ -101,9 +101,9 @@ Task<Errno> ClientLifecycle::saveOwnChanges(uint64_t stallMsMax) {
   auto progressMs = std::make_shared<uint64_t>(parts_.clock.bootMs());
   auto saved = detached<Errno>(parts_.tasks, saveUnsaved(progressMs)).fork();
   for (auto nowMs = *progressMs; nowMs < *progressMs + stallMsMax; nowMs = parts_.clock.bootMs()) {
-    auto stalled = parts_.clock.timer()
-                       .afterDelay((*progressMs + stallMsMax - nowMs) * kj::MILLISECONDS)
-                       .then([]() { return std::optional<Errno>(); });
+    auto stalled = parts_.clock.sleep(*progressMs + stallMsMax - nowMs).then([]() {
+      return std::optional<Errno>();
+    });
     auto ended = saved.addBranch().then([](Errno err) { return std::optional(err); });
     auto err = co_await ended.exclusiveJoin(kj::mv(stalled));
     if (err) co_return *err;
@@ -138,9 +138,7 @@ Task<void> ClientLifecycle::stop() {
 }
 
 Task<void> ClientLifecycle::saveBeforeEnd() {
-  auto after = [this](uint64_t ms) {
-    return parts_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
-  };
+  auto after = [this](uint64_t ms) { return parts_.clock.sleep(ms); };
   // Access times are given up if the name server is unreachable: nobody was promised them.
   co_await parts_.accesses.allKnown().exclusiveJoin(after(kAccessesLastMs));
   co_await syncAll();

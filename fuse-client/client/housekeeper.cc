@@ -29,7 +29,7 @@ Housekeeper::Housekeeper(Env& env, OpLog& oplog, FileTable& files, Locks& locks,
 
 Task<void> Housekeeper::run() {
   for (;;) {
-    co_await env_.clock.timer().afterDelay(kTickMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kTickMs);
     sweep();
   }
 }

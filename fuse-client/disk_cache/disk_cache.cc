@@ -32,7 +32,7 @@ DiskCache::DiskCache(Env& env, Session& session, CacheDisk& disk, uint64_t bytes
       store_(env, disk, index_, {bytesMax, memoryBytes / 4 / kBytesPerExtent}) {}
 
 kj::Promise<void> DiskCache::after(uint64_t ms) {
-  return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
+  return env_.clock.sleep(ms);
 }
 
 // --- reading ---

@@ -166,7 +166,7 @@ void FilePrefetch::drop(InodeId ino) {
 
 Task<void> FilePrefetch::dropUnused() {
   while (!pieces_.empty()) {
-    co_await clock_.timer().afterDelay(kUnusedPieceMs * kj::MILLISECONDS);
+    co_await clock_.sleep(kUnusedPieceMs);
     while (!pieces_.empty() && pieces_.front()->requestedMs + kUnusedPieceMs <= clock_.bootMs())
       drop(pieces_.front()->ino);
   }

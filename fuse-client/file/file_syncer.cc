@@ -113,7 +113,7 @@ Task<Errno> FileSyncer::fsyncAll() {
 
 Task<Errno> FileSyncer::untilAbandoned(InodeId ino, IfAbandoned ifAbandoned) {
   for (;;) {
-    co_await session_.clock().timer().afterDelay(kAbandonedPollMs * kj::MILLISECONDS);
+    co_await session_.clock().sleep(kAbandonedPollMs);
     auto* file = files_.findActive(ino);
     if (file == nullptr || !flusher_.isAbandonedAndStuck(*file)) continue;
     if (ifAbandoned == IfAbandoned::KEEP) co_return Errno::OK;

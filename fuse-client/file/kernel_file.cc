@@ -34,7 +34,7 @@ bool KernelFile::isSettled() const {
 }
 
 kj::Promise<void> KernelFile::nextEvent(uint64_t withinMs) {
-  return changed_.next().exclusiveJoin(side_.clock.timer().afterDelay(withinMs * kj::MILLISECONDS));
+  return changed_.next().exclusiveJoin(side_.clock.sleep(withinMs));
 }
 
 // --- events ---

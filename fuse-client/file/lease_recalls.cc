@@ -92,7 +92,7 @@ Task<void> LeaseRecalls::answerRecall(kj::Own<File> file) {
   bool goesOn = isWriting() || env_.clock.bootMs() <= file->lastUsedMs() + kWritePauseMs;
   while (goesOn && file->isOpenForWrite() && env_.clock.bootMs() < until) {
     auto changes = file->changes();
-    co_await env_.clock.timer().afterDelay(kWritePauseMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kWritePauseMs);
     goesOn = isWriting() || file->changes() != changes;
   }
   use = nullptr;
@@ -216,7 +216,7 @@ Task<void> LeaseRecalls::dropForRecall(kj::Own<File> file) {
   auto patience = files_.waits().optionalMs / (file->io().idle() ? 1 : 10);
   auto dropped = file->kernel().invalidatePages();
   auto comes = kj::Promise<void>(requestComes(kj::addRef(*file)));
-  auto late = env_.clock.timer().afterDelay(patience * kj::MILLISECONDS);
+  auto late = env_.clock.sleep(patience);
   auto ended = dropped.exclusiveJoin(kj::mv(comes)).exclusiveJoin(kj::mv(late));
   co_await kj::mv(ended);
 }
@@ -228,7 +228,7 @@ Task<void> LeaseRecalls::requestComes(kj::Own<File> file) {
 
 Task<void> LeaseRecalls::sayReleasing(kj::Own<File> file) {
   for (;;) {
-    co_await env_.clock.timer().afterDelay(kRecallSignMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kRecallSignMs);
     auto ino = file->ino().value;
     auto sequence = file->leaseSequence();
     auto waitsFor = storage_.waitsFor();

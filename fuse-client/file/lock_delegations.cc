@@ -72,7 +72,7 @@ Task<void> LockDelegations::keep(InodeId ino) {
   one.usedMs = env_.clock.bootMs();
   changed_.wake();
   while (one.held && !one.leaving && env_.clock.bootMs() < one.usedMs + kLocksIdleMs) {
-    auto later = env_.clock.timer().afterDelay(kLocksIdleMs / 2 * kj::MILLISECONDS);
+    auto later = env_.clock.sleep(kLocksIdleMs / 2);
     co_await later.exclusiveJoin(one.recalled.next());
   }
   one.leaving = true;

@@ -56,7 +56,7 @@ Task<void> Pause::run(kj::Function<void()> atRest) {
       return releasesAll || (!threadsAreIdle && client_.waitsForKernel(ino)) ||
              (nowMs < beganMs + kSplitAppendMsMax && client_.expectsAppend(ino));
     });
-    co_await clock.timer().afterDelay(2 * kj::MILLISECONDS);
+    co_await clock.sleep(2);
   }
   atRest();
 }

@@ -76,7 +76,7 @@ void KernelCache::assumeUnknownTimeouts() {
 
 kj::Promise<void> KernelCache::invalidated() {
   if (auto nowMs = clock_.bootMs(); nowMs < unknownUntilMs_) {
-    auto expired = clock_.timer().afterDelay((unknownUntilMs_ - nowMs) * kj::MILLISECONDS);
+    auto expired = clock_.sleep(unknownUntilMs_ - nowMs);
     return expired.then([this]() { return invalidated(); });
   }
   return directoryTimeouts_.ended().then([this]() { return fileTimeouts_.ended(); }).then([this]() {

@@ -119,7 +119,7 @@ Task<void> KernelNames::end(Given given, uint64_t number, bool contended) {
   });
   auto wait = [this](uint64_t untilMs) {
     auto now = clock_.bootMs();
-    return clock_.timer().afterDelay((kj::max(untilMs, now) - now) * kj::MILLISECONDS);
+    return clock_.sleep(kj::max(untilMs, now) - now);
   };
   bool some = co_await threads_.allRan();
   auto ran = clock_.bootMs();

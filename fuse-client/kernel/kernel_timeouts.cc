@@ -141,7 +141,7 @@ Task<void> KernelTimeouts::endBeforeRightEnds() {
   // From then on give() refuses, until the right is renewed.
   for (auto now = clock_.bootMs(); now + kLateMs < rightEndsMs_; now = clock_.bootMs()) {
     auto ms = kj::min(rightEndsMs_ - kLateMs - now, kKeptMs);
-    co_await clock_.timer().afterDelay(ms * kj::MILLISECONDS);
+    co_await clock_.sleep(ms);
   }
   if (hasRight()) endTimeouts();
 }
@@ -172,13 +172,12 @@ void KernelTimeouts::endAcl(InodeId ino, KeptAcl& acl) {
 
 Task<void> KernelTimeouts::dropAcl(InodeId ino, uint64_t request, uint64_t number) {
   KJ_DEFER(finished(number));
-  if (auto ms = msUntilStill(ino)) co_await clock_.timer().afterDelay(ms * kj::MILLISECONDS);
+  if (auto ms = msUntilStill(ino)) co_await clock_.sleep(ms);
   if (!hasRight()) co_return;
   auto dropping = KJ_ASSERT_NONNULL(drop_)(ino);
   KJ_IF_MAYBE(dropped, dropping) {
     // It may hang where the file system is being unmounted. The ACL stays unwatched then.
-    auto late =
-        clock_.timer().afterDelay(timeoutMs_ * kj::MILLISECONDS).then([]() { return false; });
+    auto late = clock_.sleep(timeoutMs_).then([]() { return false; });
     auto done = dropped->then([](bool) { return true; }).exclusiveJoin(kj::mv(late));
     bool isDropped = co_await kj::mv(done);
     if (!isDropped) co_return;
@@ -196,10 +195,10 @@ Task<void> KernelTimeouts::endLater(InodeId ino, uint64_t untilMs, uint64_t numb
   KJ_DEFER(finished(number));
   for (auto now = clock_.bootMs(); now < untilMs; now = clock_.bootMs()) {
     // It may hang where the file system is being unmounted; but a timeout ends by itself.
-    auto over = clock_.timer().afterDelay((untilMs - now) * kj::MILLISECONDS).then([]() { return true; });
+    auto over = clock_.sleep(untilMs - now).then([]() { return true; });
     bool asks = co_await dropped.exclusiveJoin(kj::mv(over));
     if (asks) co_return;
-    co_await clock_.timer().afterDelay(kAgainMs * kj::MILLISECONDS);
+    co_await clock_.sleep(kAgainMs);
     auto again = KJ_ASSERT_NONNULL(drop_)(ino);
     if (again == nullptr) co_return;
     dropped = kj::mv(KJ_ASSERT_NONNULL(again));

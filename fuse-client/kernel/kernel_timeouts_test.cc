@@ -24,7 +24,7 @@ struct Telling {
     attr.setMode(0755);
     pass(1);
   }
-  void pass(uint64_t ms) { process->env.clock.timer().afterDelay(ms * kj::MILLISECONDS).wait(world.scope); }
+  void pass(uint64_t ms) { process->env.clock.sleep(ms).wait(world.scope); }
   void suspendFor(uint64_t ms) { world.machine("client").clock.offsetMs += ms; }  // no timer fires
   uint64_t give(uint64_t right = kValidUntil) { return timeouts.give(attr.asReader(), right); }
   void countDrops() {

@@ -34,7 +34,7 @@ Task<bool> LateThreads::allRan() {
   });
   bool any = !late.empty();
   while (!late.empty() && clock_.bootMs() < begun + kLateMs) {
-    co_await clock_.timer().afterDelay(kPollMs * kj::MILLISECONDS);
+    co_await clock_.sleep(kPollMs);
     std::erase_if(late, [this](auto& one) { return KJ_ASSERT_NONNULL(ran_)(one.first).orDefault(0) != one.second; });
   }
   co_return kj::mv(any);

@@ -20,7 +20,7 @@ struct Threads {
       return found->second;
     });
   }
-  kj::Promise<void> after(uint64_t ms) { return process->env.clock.timer().afterDelay(ms * kj::MILLISECONDS); }
+  kj::Promise<void> after(uint64_t ms) { return process->env.clock.sleep(ms); }
   uint64_t msWaited() {
     auto from = process->env.clock.bootMs();
     waited = late.allRan().wait(world.scope);

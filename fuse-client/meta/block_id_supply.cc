@@ -121,8 +121,7 @@ Task<Outcome<BlockIdSupply::Fresh>> BlockIdSupply::next(kj::Maybe<ChainId> notOn
     // What is left lies on the chain that is not wanted. Nothing is left where many asked at once: others were quicker.
     if (left_ > 0 && ++unwanted > kUnwantedMax) co_return Errno::NO_SPACE;
     // Even new ids were of no use: the name server's view differs from this one.
-    if (avoidedBatch_ > firstBatch)
-      co_await session_.clock().timer().afterDelay(kViewLagMs * kj::MILLISECONDS);
+    if (avoidedBatch_ > firstBatch) co_await session_.clock().sleep(kViewLagMs);
     auto err = co_await fetch();
     if (err != Errno::OK) co_return err;
   }

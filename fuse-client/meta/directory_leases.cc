@@ -237,7 +237,7 @@ Task<void> DirectoryLeases::giveBack(std::vector<Lease> leaving) {
 Task<void> DirectoryLeases::tidy() {
   KJ_DEFER(tidying_ = false);
   while (!all_.empty()) {
-    co_await session_.clock().timer().afterDelay(kTidyMs * kj::MILLISECONDS);
+    co_await session_.clock().sleep(kTidyMs);
     auto now = session_.clock().bootMs();
     auto idle = hasRoom() ? kIdleMs : kTidyMs;
     std::vector<Lease> leaving;
@@ -449,7 +449,7 @@ Task<void> DirectoryLeases::list(InodeId directory) {
     one->listed = got.answer.getErr() != Errno::OK || (got.kept && got.answer.getAtEnd());
     if (got.kept || one->listed) continue;
     // Others of this mount were at work there. Those who come now wait too.
-    co_await session_.clock().timer().afterDelay(1 * kj::MILLISECONDS);
+    co_await session_.clock().sleep(1);
     one = find(directory);
   }
 }

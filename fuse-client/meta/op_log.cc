@@ -152,7 +152,7 @@ Task<void> OpLog::sendAll() {
   KJ_DEFER(sending_ = false);
   while (!queue_.empty()) {
     if (!hurry_) {
-      auto late = session_.clock().timer().afterDelay(kAheadMs * kj::MILLISECONDS);
+      auto late = session_.clock().sleep(kAheadMs);
       co_await late.exclusiveJoin(hurried_.next());
     }
     hurry_ = false;

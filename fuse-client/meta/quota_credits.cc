@@ -170,7 +170,7 @@ void QuotaCredits::dropCredit() {
 }
 
 kj::Promise<void> QuotaCredits::after(uint64_t ms) {
-  return session_.clock().timer().afterDelay(ms * kj::MILLISECONDS);
+  return session_.clock().sleep(ms);
 }
 
 }  // namespace dfs

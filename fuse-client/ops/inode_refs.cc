@@ -100,7 +100,7 @@ void InodeRefs::sessionEnded() {
 Task<void> InodeRefs::sendUnpins() {
   KJ_DEFER(unpinning_ = false);
   while (!unpins_.empty()) {
-    co_await env_.clock.timer().afterDelay(50 * kj::MILLISECONDS);
+    co_await env_.clock.sleep(50);
     std::vector<InodeId> inos;
     for (auto i = unpins_.begin(); i != unpins_.end() && inos.size() < kClaimsPerCallMax;) {
       inos.push_back(*i);  // also if it is in use again: the name server asks before it frees one

@@ -53,12 +53,12 @@ Task<Errno> LockCalls::lockedPages(kj::Own<File> file, kj::Promise<Errno> locked
     // A read-only mapping has no lease to recall. Readers of an unchanged file keep their pages.
     // Even an undisturbed lock checks: the one before it may still be waiting for the answer.
     kj::Promise<bool> checked = hasOldPages(kj::addRef(*file));
-    auto unanswered = clock_.timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
+    auto unanswered = clock_.sleep(files_.waits().statMs);
     isStale = co_await checked.exclusiveJoin(unanswered.then([]() { return true; }));
   }
   if (isStale) (void)file->kernel().invalidatePages();
   // The kernel cannot forget a dirty page that has nowhere to go.
-  auto late = clock_.timer().afterDelay(files_.waits().statMs * kj::MILLISECONDS);
+  auto late = clock_.sleep(files_.waits().statMs);
   co_await file->kernel().pagesInvalidated().exclusiveJoin(kj::mv(late));
   co_return err;
 }

@@ -241,7 +241,7 @@ Task<void> Recovery::awaitDirtyPages(File& file) {
   auto& clock = session_.clock();
   auto untilMs = clock.bootMs() + files_.waits().optionalMs;
   while (file.hasStalePages() && clock.bootMs() < untilMs) {
-    auto late = clock.timer().afterDelay((untilMs - clock.bootMs()) * kj::MILLISECONDS);
+    auto late = clock.sleep(untilMs - clock.bootMs());
     co_await files_.nextStaleDrop().exclusiveJoin(kj::mv(late));
   }
 }

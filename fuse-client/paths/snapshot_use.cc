@@ -23,7 +23,7 @@ Task<Errno> SnapshotUse::begin(HeldInode source, InodeId rollsBack) {
 Task<void> SnapshotUse::renew() {
   // If the snapshot is removed by force, reading it fails, and the work reports that.
   for (;;) {
-    co_await host_.env().clock.timer().afterDelay(kSnapshotPinRenewMs * kj::MILLISECONDS);
+    co_await host_.env().clock.sleep(kSnapshotPinRenewMs);
     auto renewed = co_await pin_->acquire();
     if (renewed.err() == Errno::NO_ENT) co_return;
   }

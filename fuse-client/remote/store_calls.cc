@@ -12,7 +12,7 @@ void StoreCalls::fillContext(schema::At::Builder at, uint64_t epoch) {
 Task<void> StoreCalls::recover(Errno err, uint64_t viewSeen) {
   if (err == Errno::NOT_LIVE) co_await session_.renewal();
   // The newer view, or a while: the daemon may be the one that is behind.
-  auto pause = env_.clock.timer().afterDelay(100 * kj::MILLISECONDS);
+  auto pause = env_.clock.sleep(100);
   co_await pause.exclusiveJoin(session_.viewAfter(viewSeen));
 }
 

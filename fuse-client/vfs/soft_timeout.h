@@ -18,9 +18,7 @@ class SoftTimeout {
   template <typename T> kj::Promise<T> operator()(kj::Promise<T> work) const {
     work = lockout_.guard(kj::mv(work));
     if (timeoutMs_ == 0) return kj::mv(work);
-    auto late = clock_.timer().afterDelay(timeoutMs_ * kj::MILLISECONDS).then([]() -> T {
-      return Errno::IO;
-    });
+    auto late = clock_.sleep(timeoutMs_).then([]() -> T { return Errno::IO; });
     return work.exclusiveJoin(kj::mv(late));
   }
   template <typename T> kj::Promise<T> operator()(Task<T> work) const {

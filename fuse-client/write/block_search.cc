@@ -18,7 +18,7 @@ BlockSearch::BlockSearch(Session& session, BlockIdCache& blockIds, BlockIdSupply
 
 kj::Promise<BlockSearch::Place> BlockSearch::next() {
   if (std::exchange(pauses_, false)) {
-    auto pause = session_.clock().timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+    auto pause = session_.clock().sleep(kBeatMs);
     return pause.then([this]() { return next(); });
   }
   auto& supply = blockIds_.supply(kind_);

@@ -331,8 +331,7 @@ Task<Outcome<QuotaCharge>> BlockWriter::charge(LeasedFile& leased, uint64_t offs
 
 Task<uint64_t> BlockWriter::expectedSpace(StoragePolicy policy) {
   // Removals may be queued, but the queue may also wait for this write.
-  co_await oplog_.caughtUp().exclusiveJoin(
-      env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS));
+  co_await oplog_.caughtUp().exclusiveJoin(env_.clock.sleep(kBeatMs));
   // Blocks pass from this mount to the name server, so counting in that order misses none.
   uint64_t bytes = blockIds_.blocksDiscarding(policy) * kBlockBytes;
   for (auto file : files_.all()) {

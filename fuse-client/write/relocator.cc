@@ -135,7 +135,7 @@ Task<Errno> Relocator::whenStalled(StoragePolicy policy, const Moves& moves) {
   };
   size_t writesBefore = 0;
   for (uint64_t stalledMs = 0, idleMs = 0; stalledMs < kStallMsMax && idleMs < kNoProgressMsMax;) {
-    co_await session_.clock().timer().afterDelay(kStallCheckMs * kj::MILLISECONDS);
+    co_await session_.clock().sleep(kStallCheckMs);
     bool isStalled = !pools.anyServes(policy) || std::ranges::any_of(moves, isDown);
     stalledMs = isStalled ? stalledMs + kStallCheckMs : 0;
     size_t writes = 0;

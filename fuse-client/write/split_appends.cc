@@ -46,7 +46,7 @@ Task<void> SplitAppends::awaitRest(LeasedFile leased, uint64_t request, int32_t 
   auto from = clock_.bootMs();
   auto until = from + kRestMs;
   while (clock_.bootMs() < until && file.appends().count() == seen && mayGoOn()) {
-    auto late = clock_.timer().afterDelay((until - clock_.bootMs()) * kj::MILLISECONDS);
+    auto late = clock_.sleep(until - clock_.bootMs());
     co_await late.exclusiveJoin(next()).exclusiveJoin(file.appends().next());
     if (file.appends().isDelayed()) until = clock_.bootMs() + kRestMs;  // a recall ends the delay
     // On a busy machine it may not have had a processor yet.

@@ -301,7 +301,7 @@ Task<void> Machines::listServersForever() {
       auto listed = run({}, [](Machines& self) { return self.listServers(); });
       co_await attempt(kj::mv(listed));
     }
-    co_await env_.clock.timer().afterDelay(kListServersMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kListServersMs);
   }
 }
 

@@ -30,7 +30,7 @@ void RosterSync::update() {
 
 Task<void> RosterSync::poll() {
   for (;;) {
-    co_await env_.clock.timer().afterDelay(kRosterPollMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kRosterPollMs);
     update();
   }
 }

@@ -297,8 +297,7 @@ Task<void> Backups::write(BackupName name, Places& places, BackupStatus& made) {
     auto workMs = env_.clock.bootMs() - beganMs;
     made.workMs += workMs;
     // The timer counts from the start of this step of the loop.
-    auto rest = env_.clock.timer().afterDelay((writer.behind() ? 0 : kTimePerWork * workMs) *
-                                              kj::MILLISECONDS);
+    auto rest = env_.clock.sleep(writer.behind() ? 0 : kTimePerWork * workMs);
     bool isFull = unsent.size() + piece.size() > kPutBytes;
     if (!unsent.empty() && (ended || isFull)) {
       co_await send(name, unsent.asPtr(), places, made);

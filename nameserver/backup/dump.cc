@@ -1,6 +1,7 @@
 #include "nameserver/backup/dump.h"
 
 #include "common/base/checksum.h"
+#include "common/base/little_endian.h"
 #include "common/cluster/versions.h"
 #include "common/storage/backup_format.h"
 #include "common/storage/damaged_file.h"
@@ -23,7 +24,8 @@ constexpr uint64_t kPieceMs = 5;  // metadata that is not cached is read by page
 constexpr size_t kCommitBytes = size_t(16) << 20;
 
 void addNumber(kj::Vector<kj::byte>& out, uint64_t number, size_t bytes) {
-  for (size_t i = 0; i < bytes; ++i) out.add(static_cast<kj::byte>(number >> (8 * i)));
+  out.resize(out.size() + bytes);
+  storeLittleEndian({out.end() - bytes, bytes}, number);
 }
 
 class Frames {
@@ -58,7 +60,7 @@ class Frames {
     }
     return all;
   }
-  uint64_t number(size_t bytes) { return numberOf(take(bytes)); }
+  uint64_t number(size_t bytes) { return loadLittleEndian(take(bytes)); }
 
   kj::InputStream& in_;
   uint64_t offset_ = 0, sum_ = 0;

@@ -1,6 +1,7 @@
 #include "nameserver/backup/record_run.h"
 
 #include "common/base/limits.h"
+#include "common/base/little_endian.h"
 #include "common/storage/backup_format.h"
 #include "nameserver/meta/keys.h"
 
@@ -31,7 +32,7 @@ void RecordRunWriter::add(KvTable table, Bytes key, const kj::Maybe<Bytes>& valu
   auto before = reinterpret_cast<const kj::byte*>(previous_.data());
   auto header = uint64_t(table) | uint64_t(value == nullptr) << 8 | uint64_t(key.size()) << 16 |
                 uint64_t(data.size()) << 32;
-  for (size_t i = 0; i < kWordBytes; ++i) now[i] = static_cast<kj::byte>(header >> (8 * i));
+  storeLittleEndian({now, kWordBytes}, header);
   memcpy(now + kWordBytes, key.begin(), key.size());
   if (data.size() != 0) memcpy(now + kWordBytes + key.size(), data.begin(), data.size());
 
@@ -73,8 +74,8 @@ void readRecordRun(Bytes run, RecordSink take) {
         if ((byteMask & 1) != 0) *at = next();
       }
       if (word != 0) continue;
-      keyBytes = backup_format::numberOf({&record[2], 2});
-      valueBytes = backup_format::numberOf({&record[4], 4});
+      keyBytes = loadLittleEndian({&record[2], 2});
+      valueBytes = loadLittleEndian({&record[4], 4});
       decoded += keyBytes + valueBytes;  // one byte of a run can stand for 64
       if (record[0] >= meta::kTables || record[1] > 1 || keyBytes == 0 ||
           keyBytes > kKvKeyBytesMax || decoded > kFrameBytesMax)

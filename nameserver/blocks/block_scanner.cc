@@ -44,8 +44,7 @@ BlockScanner::BlockScanner(Env& env, Kv& kv, StoreAccess& cluster,
 kj::Promise<void> BlockScanner::catchUp() {
   if (budget_.restMs() != 0 || !findDue().hasChanges) return kj::READY_NOW;
   wanted_.wake();
-  return turnsEnded_.next().exclusiveJoin(
-      env_.clock.timer().afterDelay(kCatchUpMs * kj::MILLISECONDS));
+  return turnsEnded_.next().exclusiveJoin(env_.clock.sleep(kCatchUpMs));
 }
 
 // --- which chain is next ---
@@ -53,9 +52,7 @@ kj::Promise<void> BlockScanner::catchUp() {
 Task<void> BlockScanner::run() {
   for (;;) {
     auto pauseMs = std::max(kScanPollMs, budget_.restMs());
-    co_await env_.clock.timer()
-        .afterDelay(pauseMs * kj::MILLISECONDS)
-        .exclusiveJoin(wanted_.next());
+    co_await env_.clock.sleep(pauseMs).exclusiveJoin(wanted_.next());
     auto beganMs = now();
     if (beganMs >= roundBeganMs_ + kScanRoundMs) {
       roundBeganMs_ = beganMs;
@@ -104,8 +101,7 @@ Task<void> BlockScanner::takeTurn(std::vector<ChainId> chains, ChainId* next) {
     for (bool more = true; more;) {
       if (now() >= endMs) co_return;
       co_await slices_.spend(1);
-      if (auto restMs = budget_.restMs())
-        co_await env_.clock.timer().afterDelay(restMs * kj::MILLISECONDS);
+      if (auto restMs = budget_.restMs()) co_await env_.clock.sleep(restMs);
       more = co_await step(id);
     }
   }

@@ -71,7 +71,7 @@ Task<void> FindingsKeeper::record() {
 
 Task<void> FindingsKeeper::recordForever() {
   for (;;) {
-    co_await clock_.timer().afterDelay(kRecordFindingsMs * kj::MILLISECONDS);
+    co_await clock_.sleep(kRecordFindingsMs);
     co_await attempt(kj::Promise<void>(record()));  // after a failure the next round tries again
   }
 }

@@ -70,7 +70,7 @@ Task<bool> OldDataMeter::scanSome() {
   for (auto& block : page.blocks) count(block);
   if (!atEnd) {
     auto restMs = std::min((clock_.bootMs() - beganMs + 1) * kMeterRestFactor, kMeterRestMsMax);
-    co_await clock_.timer().afterDelay(restMs * kj::MILLISECONDS);
+    co_await clock_.sleep(restMs);
     co_return true;
   }
   auto scan = std::exchange(running_, {});

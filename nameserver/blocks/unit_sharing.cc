@@ -136,7 +136,7 @@ Task<bool> findOtherUses(Clock& clock, Queries& queries, const AskSharers& ask,
       search.advance(sharers);
       for (auto& reached : search.frontier()) {
         if (spent >= kSharingClaimsPerStep) {
-          co_await clock.timer().afterDelay(1 * kj::MILLISECONDS);
+          co_await clock.sleep(1);
           spent = 0;
         }
         auto other = reached.first;

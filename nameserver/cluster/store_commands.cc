@@ -7,8 +7,7 @@ kj::Promise<AdminReply> StoreCommands::submit(AdminCommand command) {
   // A replica counts only after a later heartbeat: its store may have died a moment ago.
   bool countsReplicas = command.what == schema::Admin::Order::REMOVE ||
                         command.what == schema::Admin::Order::MAINTAIN;
-  auto delay =
-      c_.clock.timer().afterDelay((countsReplicas ? kInDoubtMs + kBeatMs : 0) * kj::MILLISECONDS);
+  auto delay = c_.clock.sleep(countsReplicas ? kInDoubtMs + kBeatMs : 0);
   delayed_.add(delay.then([this, command, done = kj::mv(paf.fulfiller)]() mutable {
     queue_.push_back({command, kj::mv(done)});
     c_.publisher.trigger.fire();

@@ -123,7 +123,7 @@ Task<void> Follower::announceForever() {
         refusal_ = why;
       }
     }
-    co_await env_.clock.timer().afterDelay(kAnnounceEveryMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kAnnounceEveryMs);
   }
 }
 

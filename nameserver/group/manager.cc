@@ -203,7 +203,7 @@ Task<GroupAnswer> GroupManager::maintain() {
 
 Task<void> GroupManager::maintainForever() {
   for (uint64_t ledMs = 0, staysUntilMs = 0, staysMs = kStaysMsMin;;) {
-    co_await env_.clock.timer().afterDelay(kMaintainMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kMaintainMs);
     ledMs = replicator_.leading() ? ledMs + kMaintainMs : 0;
     if (ledMs == 0 || replicator_.configuration().group == 0) continue;
     // Not in turn: a change of the group waits for this very disk.

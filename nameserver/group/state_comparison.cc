@@ -65,7 +65,7 @@ Task<void> StateComparison::compareForever() {
     auto place = own_.lastPlace();
     mismatchInThisPass_ = mismatchInLastPass_ = false;
     for (auto restMs = kFirstComparisonMs;;) {
-      auto rest = env_.clock.timer().afterDelay(restMs * kj::MILLISECONDS);
+      auto rest = env_.clock.sleep(restMs);
       co_await rest.exclusiveJoin(replicator_.nextTerm());
       if (!replicator_.leading()) break;
       auto workMs = co_await prefetch(place);
@@ -157,7 +157,7 @@ Task<void> StateComparison::askForRepairsForever() {
     }
     std::erase_if(repairs_,
                   [this](auto& one) { return !replicator_.configuration().find(one.first); });
-    co_await env_.clock.timer().afterDelay(kAskForRepairsMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kAskForRepairsMs);
   }
 }
 

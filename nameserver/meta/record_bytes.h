@@ -4,6 +4,7 @@
 //
 // Thread: any. A Reader throws if the bytes are malformed.
 
+#include "common/base/little_endian.h"
 #include "nameserver/meta/records.h"
 
 namespace dfs::meta {
@@ -35,11 +36,9 @@ class Writer {
   RecordBytes done() { return kj::mv(bytes_); }
 
  private:
-  Writer& number(uint64_t v, int size) {
-    for (int i = 0; i < size; ++i) {
-      bytes_.push_back(static_cast<kj::byte>(v));
-      v >>= 8;
-    }
+  Writer& number(uint64_t v, size_t size) {
+    bytes_.resize(bytes_.size() + size);
+    storeLittleEndian({&bytes_[bytes_.size() - size], size}, v);
     return *this;
   }
   RecordBytes bytes_;
@@ -86,12 +85,7 @@ class Reader {
     left_ = left_.slice(size, left_.size());
     return bytes;
   }
-  uint64_t number(size_t size) {
-    auto bytes = take(size);
-    uint64_t v = 0;
-    for (size_t i = size; i-- > 0;) v = v << 8 | bytes[i];
-    return v;
-  }
+  uint64_t number(size_t size) { return loadLittleEndian(take(size)); }
   Bytes left_;
 };
 

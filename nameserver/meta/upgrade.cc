@@ -13,7 +13,7 @@
 //   7: has directory totals (usage.h), and may have quotas and snapshots. A program that does not know of them would keep none up to date.
 //   8: may have snapshot holds, counts metadata against quotas (Q7), ages history by running time (P8) and drops it by consumer (P4).
 //      A program that does not know of these would apply the log differently.
-//   9: is announced in the view, so that stores may share units between blocks (B7, B9). Its rows may have holes (Q8).
+//   9: is announced in the view, so that stores may share units between blocks (B7). Its rows may have holes (Q8).
 //  10: may have mirrors and backup jobs (offsite_table.h). A program that does not know of them would let anybody change a mirror.
 //  11: checks the preconditions of commands (X2), and keeps which requests an evicted session had applied. A program that does not know
 //      of them would apply the log differently.

@@ -1,6 +1,7 @@
 #include "nameserver/raft/log_record.h"
 
 #include "common/base/checksum.h"
+#include "common/base/little_endian.h"
 
 #include <kj/debug.h>
 
@@ -10,20 +11,16 @@ namespace dfs {
 namespace {
 
 void put32(kj::byte* at, uint32_t value) {
-  for (int i = 0; i < 4; ++i) at[i] = static_cast<kj::byte>(value >> (8 * i));
+  storeLittleEndian({at, 4}, value);
 }
 void put64(kj::byte* at, uint64_t value) {
-  for (int i = 0; i < 8; ++i) at[i] = static_cast<kj::byte>(value >> (8 * i));
+  storeLittleEndian({at, 8}, value);
 }
 uint32_t get32(const kj::byte* at) {
-  uint32_t value = 0;
-  for (int i = 0; i < 4; ++i) value |= uint32_t(at[i]) << (8 * i);
-  return value;
+  return loadLittleEndian({at, 4});
 }
 uint64_t get64(const kj::byte* at) {
-  uint64_t value = 0;
-  for (int i = 0; i < 8; ++i) value |= uint64_t(at[i]) << (8 * i);
-  return value;
+  return loadLittleEndian({at, 8});
 }
 
 uint64_t tagOf(Bytes sector, uint64_t segment, uint64_t offset) {

@@ -249,11 +249,11 @@ Task<bool> RaftReplicator::transferTo(MemberId voter) {
   auto untilMs = nowMs() + 2 * options_.electionMs;
   while (leadTerm_ == led && raftCoreMatch(core_, voter) < log_->lastIndex()) {
     if (nowMs() > untilMs) co_return false;
-    co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
+    co_await env_.clock.sleep(1);
   }
   if (leadTerm_ != led) co_return true;
   push({Event::TRANSFER, voter});
-  auto late = env_.clock.timer().afterDelay(2 * options_.electionMs * kj::MILLISECONDS);
+  auto late = env_.clock.sleep(2 * options_.electionMs);
   co_await nextTerm().exclusiveJoin(kj::mv(late));
   co_return leadTerm_ != led;
 }

@@ -113,7 +113,7 @@ Task<void> Pings::pingForever(MemberId member, Peer& peer) {
     }
     bool answersRounds = confirms && peer.voter;
     if (answersRounds && round < rounds_) continue;
-    auto pause = env_.clock.timer().afterDelay(pauseMs * kj::MILLISECONDS);
+    auto pause = env_.clock.sleep(pauseMs);
     if (answersRounds) pause = pause.exclusiveJoin(roundWanted_.next());
     co_await kj::mv(pause);
   }

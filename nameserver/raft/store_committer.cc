@@ -29,7 +29,7 @@ void StoreCommitter::applied(uint64_t index) {
 }
 
 Task<void> StoreCommitter::tick() {
-  co_await env_.clock.timer().afterDelay(options_.commitMs * kj::MILLISECONDS);
+  co_await env_.clock.sleep(options_.commitMs);
   if (!lowOnSpace()) co_await log_.ballast().hold();
   if (!committing_) co_await flush();
 }

@@ -48,7 +48,7 @@ Task<void> keepSyncedMark(Env& env, RaftLog& log) {
       file = nullptr;
       (void)co_await env.disk.remove(kSyncedMarkName);
     }
-    co_await env.clock.timer().afterDelay(kSyncedMarkRestMs * kj::MILLISECONDS);
+    co_await env.clock.sleep(kSyncedMarkRestMs);
     if (log.syncedSequence() == mark.sequence) co_await log.nextSync();
   }
 }

@@ -33,7 +33,7 @@ Task<void> BackgroundWork::repeat(kj::Function<kj::Promise<bool>()> step) {
       if (!mayRetry(*e)) kj::throwFatalException(kj::mv(*e));
     }
     auto pauseMs = tried.value.orDefault(false) ? clock_.bootMs() - beganMs : kBackgroundIdleMs;
-    co_await clock_.timer().afterDelay(kj::min(pauseMs, kBackgroundIdleMs) * kj::MILLISECONDS);
+    co_await clock_.sleep(kj::min(pauseMs, kBackgroundIdleMs));
   }
 }
 

@@ -23,7 +23,7 @@ Task<void> Checkpointer::run() {
       lastMs = clock.bootMs();
       if (err == Errno::NO_SPACE) co_await waitForRoom();
     } else {
-      auto later = clock.timer().afterDelay(kLookEveryMs * kj::MILLISECONDS);
+      auto later = clock.sleep(kLookEveryMs);
       co_await later.exclusiveJoin(parts_.checkpoint.nextUrgent());
     }
   }

@@ -48,7 +48,7 @@ class PatientDisk final : public ForwardingDisk {
              "(ulimit -n, LimitNOFILE)");
     shortAtMs_ = clock_.bootMs();
     closeIdleFiles_();
-    return clock_.timer().afterDelay(kRetryMs * kj::MILLISECONDS);
+    return clock_.sleep(kRetryMs);
   }
 
   Clock& clock_;

@@ -33,7 +33,7 @@ Task<void> Tidier::sweep(BlockId block) {
 Task<void> Tidier::sweepAll() {
   auto& clock = parts_.env.clock;
   if (parts_.index.blockCount() == 0 && !parts_.pool.hasFree()) co_return;
-  co_await clock.timer().afterDelay(kSweepDelayMs * kj::MILLISECONDS);
+  co_await clock.sleep(kSweepDelayMs);
   uint64_t nextSlot = 0;
   BlockId above;
   for (bool hasMore = true; hasMore && !parts_.health.failed();) {
@@ -48,7 +48,7 @@ Task<void> Tidier::sweepAll() {
       co_await sweep(above);
     }
     auto restMs = 1 + kSweepRestPerWork * (clock.bootMs() - beganMs);
-    co_await clock.timer().afterDelay(restMs * kj::MILLISECONDS);
+    co_await clock.sleep(restMs);
   }
 }
 

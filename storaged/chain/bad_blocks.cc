@@ -226,7 +226,7 @@ Task<Repaired> BadBlocks::lockAndRepair(BlockId block) {
 Task<void> BadBlocks::tend() {
   while (!bad_.empty() || saved_ != changes_) {
     co_await save();
-    co_await env_.clock.timer().afterDelay(kTendMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kTendMs);
     co_await checkNextPage();
     co_await retryOne();
     co_await retryDueChains();

@@ -168,7 +168,7 @@ Task<void> Links::check(NodeId node, bool padded) {
 
 Task<void> Links::run() {
   for (bool padsAll = false;;) {
-    auto over = env_.clock.timer().afterDelay(kProbeMs * kj::MILLISECONDS);
+    auto over = env_.clock.sleep(kProbeMs);
     auto beganMs = env_.clock.bootMs();
     auto bytes = interfaceBytes_();
     chooseLinks();

@@ -30,7 +30,7 @@ Task<RepairPace::Transfer> RepairPace::transferTurn(uint32_t bytes) {
   if (!isThrottled() && isLoadKnown_) co_return Transfer();
   auto room = co_await transfers_.reserve(bytes);
   co_await within(75);
-  auto limit = clock_.timer().afterDelay(kTransferMsMax * kj::MILLISECONDS);
+  auto limit = clock_.sleep(kTransferMsMax);
   co_return kj::heap<kj::Promise<void>>(limit.attach(kj::mv(room)).eagerlyEvaluate(nullptr));
 }
 
@@ -39,7 +39,7 @@ Task<void> RepairPace::within(uint32_t percentOfPart) {
     auto wall = clock_.wallTime();
     auto at = (static_cast<uint64_t>(wall.sec) * 1000 + wall.nsec / 1'000'000) % kPeriodMs;
     if (at * 100 * 100 < kPeriodMs * percent_ * percentOfPart) co_return;
-    co_await clock_.timer().afterDelay(kj::min(kPeriodMs - at, kLookMs) * kj::MILLISECONDS);
+    co_await clock_.sleep(kj::min(kPeriodMs - at, kLookMs));
   }
 }
 

@@ -35,7 +35,7 @@ Task<void> copyBlocks(RepairPace& pace, Admission& disk, Clock& clock) {
   for (int i = 0; i < 20; ++i) {
     auto turn = co_await pace.transferTurn(kBlockBytes);
     auto busy = co_await disk.reserve(1);
-    co_await clock.timer().afterDelay(50 * kj::MILLISECONDS);
+    co_await clock.sleep(50);
   }
 }
 

@@ -145,8 +145,7 @@ Task<void> Scrub::pause() {
     // Looked at again meanwhile: many new blocks may have come, or the list may have room.
     auto waitMs = periodSec_ == 0 ? UINT64_MAX : kj::min(aheadMs(), periodSec_ * 10);
     if (bad_.isUnverified()) waitMs = kj::min(waitMs, kRestCheckMs);
-    if (waitMs != UINT64_MAX)
-      woken = woken.exclusiveJoin(env_.clock.timer().afterDelay(waitMs * kj::MILLISECONDS));
+    if (waitMs != UINT64_MAX) woken = woken.exclusiveJoin(env_.clock.sleep(waitMs));
     co_await kj::mv(woken);
   }
   if (!hurried_ && isRequired()) hurry();

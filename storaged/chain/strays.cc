@@ -46,7 +46,7 @@ Task<void> Strays::run() {
   for (;;) {
     auto chains = co_await chainsOn(store_);
     std::erase_if(chains, [this](ChainId chain) { return !isStray(chain); });
-    co_await env_.clock.timer().afterDelay(kRoundMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kRoundMs);
     for (auto chain : chains) co_await erase(chain);
     if (!chains.empty()) (void)co_await store_.sync();  // a store that fails says so itself
   }
@@ -70,7 +70,7 @@ Task<void> Strays::erase(ChainId chain) {
       auto err = co_await store_.erase(block);
       if (err != Errno::OK) co_return;
     }
-    co_await env_.clock.timer().afterDelay(1 * kj::MILLISECONDS);
+    co_await env_.clock.sleep(1);
   }
 }
 

@@ -53,7 +53,7 @@ Task<void> FragmentClient::untilQuiet(NodeId node, uint64_t ms) {
   auto& heard = heard_[node];
   auto nowMs = env_.clock.bootMs(), lastMs = nowMs + kQuietPeriodsMax * ms;
   for (auto dueMs = nowMs + ms; nowMs < dueMs; dueMs = std::min(heard.lastMs + ms, lastMs)) {
-    co_await env_.clock.timer().afterDelay((dueMs - nowMs) * kj::MILLISECONDS);
+    co_await env_.clock.sleep(dueMs - nowMs);
     nowMs = env_.clock.bootMs();
   }
   heard.lateUntilMs = nowMs + kLateForMs;

@@ -103,7 +103,7 @@ Task<void> FragmentMemo::save() {
 
 Task<void> FragmentMemo::saveLater() {
   auto ms = std::max(kMemoSaveMsMin, savedBytes_ / kMemoBytesPerMs);
-  co_await env_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
+  co_await env_.clock.sleep(ms);
   isSaveDue_ = false;
   co_await save();
 }

@@ -75,7 +75,7 @@ Task<void> StripeMonitor::schedule() {
       if (!entry.isPassing && entry.state.isPassDue(now())) tasks_.add(pass(id));
       if (!entry.isChecking && entry.state.hasSuspects()) tasks_.add(checkSuspects(id));
     }
-    auto tick = parts_.env.clock.timer().afterDelay(kScheduleMs * kj::MILLISECONDS);
+    auto tick = parts_.env.clock.sleep(kScheduleMs);
     co_await tick.exclusiveJoin(due_.next());
   }
 }
@@ -272,8 +272,7 @@ kj::Promise<void> StripeMonitor::release(const Freed& freed) {
   for (auto& [to, refs] : removals) calls.add(removeFreed(to.first, kj::mv(refs)));
   auto all = kj::joinPromises(calls.releaseAsArray()).ignoreResult().fork();
   tasks_.add(all.addBranch());
-  return all.addBranch().exclusiveJoin(
-      parts_.env.clock.timer().afterDelay(kReleaseWaitMs * kj::MILLISECONDS));
+  return all.addBranch().exclusiveJoin(parts_.env.clock.sleep(kReleaseWaitMs));
 }
 
 Task<Errno> StripeMonitor::removeFreed(NodeId node, std::vector<FragmentRef> refs) {

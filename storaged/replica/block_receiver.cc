@@ -194,7 +194,7 @@ Task<void> BlockReceiver::releaseAbandoned() {
   // A predecessor does not say that it has given up. If it is only slow, it tries again.
   for (;;) {
     auto beforeMs = parts_.env.clock.bootMs();
-    co_await parts_.env.clock.timer().afterDelay(kAbandonedAfterMs * kj::MILLISECONDS);
+    co_await parts_.env.clock.sleep(kAbandonedAfterMs);
     reservations_.releaseOlderThan(beforeMs);
     std::erase_if(incoming_, [beforeMs](auto& entry) { return entry.second->beganMs < beforeMs; });
   }

@@ -68,8 +68,7 @@ Task<void> ResyncSender::run(ChainId chain, Goal goal) {
         KJ_LOG(WARNING, "a member cannot be resynced; retrying", chain, goal.successor, err);
       }
     }
-    auto pause =
-        parts_.env.clock.timer().afterDelay(kj::min(tries + 1, 20u) * 50 * kj::MILLISECONDS);
+    auto pause = parts_.env.clock.sleep(kj::min(tries + 1, 20u) * 50);
     auto either = pause.exclusiveJoin(parts_.keeper.changed());
     co_await kj::mv(either);
   }

@@ -62,7 +62,7 @@ Task<Errno> SpaceReservations::reserveHere(BlockUpdate shape) {
     co_return Errno::NO_SPACE;
   while (bytes != 0 && parts_.env.clock.bootMs() < promisedUntilMs_ &&
          !hasSpare(kHeadroomBytes / 2 + bytes))
-    co_await parts_.env.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+    co_await parts_.env.clock.sleep(kBeatMs);
   if (shape.hasBase()) {
     co_await parts_.store.prefetch(shape.block);
     co_await parts_.store.prefetch(shape.base);

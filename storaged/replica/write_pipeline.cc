@@ -162,8 +162,7 @@ Task<void> WritePipeline::Update::commit() {
       KJ_LOG(WARNING, "an update cannot be forwarded and is tried again", block_,
              KJ_ASSERT_NONNULL(next), err);
     }
-    auto pause =
-        parts.env.clock.timer().afterDelay(kj::min(tries + 1, 25u) * 20 * kj::MILLISECONDS);
+    auto pause = parts.env.clock.sleep(kj::min(tries + 1, 25u) * 20);
     auto either = pause.exclusiveJoin(keeper.moved(id, epoch));
     co_await kj::mv(either);
   }

@@ -1,6 +1,7 @@
 #include "storaged/service/last_moment.h"
 
 #include "common/base/checksum.h"
+#include "common/base/little_endian.h"
 #include "common/storage/reload.h"
 #include "common/storage/whole_file.h"
 
@@ -15,14 +16,8 @@ struct Encoded {
   kj::byte bytes[kNumbers * 8];
   kj::ArrayPtr<kj::byte> all() { return kj::arrayPtr(bytes, sizeof(bytes)); }
   uint64_t sum(size_t numbers) { return checksum(all().slice(0, numbers * 8)); }
-  uint64_t get(size_t i) const {
-    uint64_t number = 0;
-    for (size_t b = 8; b-- > 0;) number = number << 8 | bytes[i * 8 + b];
-    return number;
-  }
-  void set(size_t i, uint64_t number) {
-    for (size_t b = 0; b < 8; ++b) bytes[i * 8 + b] = static_cast<kj::byte>(number >> (8 * b));
-  }
+  uint64_t get(size_t i) const { return loadLittleEndian({&bytes[i * 8], 8}); }
+  void set(size_t i, uint64_t number) { storeLittleEndian({&bytes[i * 8], 8}, number); }
 };
 
 }  // namespace

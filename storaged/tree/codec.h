@@ -5,6 +5,7 @@
 // Thread: any. A Decoder throws if its bytes end early.
 
 #include "common/base/kv.h"
+#include "common/base/little_endian.h"
 #include "common/base/unit_set.h"
 
 #include <kj/debug.h>
@@ -25,11 +26,9 @@ inline constexpr uint8_t kBitmapFollows = 255;
 class Encoder {
  public:
   template <typename T> Encoder& put(T value) {
-    char bytes[sizeof(T)];
-    for (size_t i = 0; i < sizeof(T); ++i)
-      bytes[i] = static_cast<char>(static_cast<uint64_t>(value) >> (8 * i));
-    text_.append(bytes, sizeof(T));
-    return *this;
+    kj::byte bytes[sizeof(T)];
+    storeLittleEndian({bytes, sizeof(T)}, static_cast<uint64_t>(value));
+    return putBytes({bytes, sizeof(T)});
   }
   Encoder& putBytes(Bytes bytes) {
     text_.append(bytes.asChars().begin(), bytes.size());
@@ -51,12 +50,7 @@ class Encoder {
 class Decoder {
  public:
   explicit Decoder(Bytes bytes) : left_(bytes) {}
-  template <typename T> T get() {
-    const auto* bytes = getBytes(sizeof(T)).begin();
-    uint64_t value = 0;
-    for (size_t i = 0; i < sizeof(T); ++i) value |= uint64_t(bytes[i]) << (8 * i);
-    return static_cast<T>(value);
-  }
+  template <typename T> T get() { return static_cast<T>(loadLittleEndian(getBytes(sizeof(T)))); }
   Bytes getBytes(size_t count) {
     if (count > left_.size()) tooShort();
     Bytes bytes(left_.begin(), count);

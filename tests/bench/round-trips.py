@@ -329,7 +329,7 @@ def seconds_each(name, delay_ms):
 def cost_on_new_mount(name, delay_ms):
     """Seconds, RPCs to the name server and to stores, and the size of the input."""
     def calls():
-        client = json.loads(os.getxattr(top, 'user.dfs.stats'))['client']
+        client = json.loads(os.getxattr(top, 'system.dfs.stats'))['client']
         return client['name']['calls'], client['stores']['calls']
 
     top = f'{WORK}/mount1'

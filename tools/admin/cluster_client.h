@@ -54,7 +54,7 @@ class ClusterClient {
   status::Cluster status() { return status::parse<status::Cluster>(statusJson()); }
   kj::WaitScope& scope();
   Env& env();
-  void pause(uint64_t ms) { env().clock.timer().afterDelay(ms * kj::MILLISECONDS).wait(scope()); }
+  void pause(uint64_t ms) { env().clock.sleep(ms).wait(scope()); }
   View view();
   View viewWithStripes();
   schema::StoreDoor::Client store(const NodeInfo& node);

@@ -151,7 +151,7 @@ std::optional<int> ChildProcess::exitCode() {
 }
 
 Task<int> ChildProcess::ended() {
-  while (!exitCode()) co_await clock_.timer().afterDelay(kChildPollMs * kj::MILLISECONDS);
+  while (!exitCode()) co_await clock_.sleep(kChildPollMs);
   co_return *exitCode_;
 }
 

@@ -43,7 +43,7 @@ Task<void> CoverWatch::broken(Clock& clock) const {
   constexpr uint64_t kCoverPollMs = 20;
   while (isIntact()) {
     while (!isPending(renames_, POLLIN) && !isPending(child_.mountTable, POLLPRI))
-      co_await clock.timer().afterDelay(kCoverPollMs * kj::MILLISECONDS);
+      co_await clock.sleep(kCoverPollMs);
   }
 }
 

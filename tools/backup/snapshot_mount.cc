@@ -35,7 +35,7 @@ Task<void> SnapshotMount::start(SnapshotPlace place, uint32_t deviceMinor) {
   process_.emplace(env_.clock, spec);
   while (!line_.isDfs()) {
     if (!isRunning()) failCommand(kExitFailed, "the snapshot cannot be mounted");
-    co_await env_.clock.timer().afterDelay(kMountPollMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kMountPollMs);
     line_ = mountedAt(path_).orDefault(MountLine());
   }
   occupants.clear();

@@ -23,7 +23,7 @@ Task<void> Sweeper::run() {
   for (;;) {
     auto woken = woken_.next();
     auto failure = co_await attempt(kj::Promise<void>(sweep()));
-    auto pause = env.clock.timer().afterDelay(kSweepEveryMs * kj::MILLISECONDS);
+    auto pause = env.clock.sleep(kSweepEveryMs);
     KJ_IF_MAYBE(e, failure) {
       auto reason = sentenceOfFailure(*e);
       KJ_LOG(WARNING, "the cleanup will be repeated", reason.c_str());

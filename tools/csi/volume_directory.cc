@@ -15,9 +15,8 @@ VolumeDirectory::VolumeDirectory(TreeHost& host, std::string path, uint64_t time
       attached_(host.vfs().attach().fork()) {}
 
 Task<HeldInode> VolumeDirectory::open(std::string area) {
-  auto late = tree_.host().env().clock.timer().afterDelay(timeoutMs_ * kj::MILLISECONDS).then([]() {
-    check(Errno::IO, "connect");
-  });
+  auto late =
+      tree_.host().env().clock.sleep(timeoutMs_).then([]() { check(Errno::IO, "connect"); });
   co_await attached().exclusiveJoin(kj::mv(late));
   auto path = path_ + "/" + area;
   auto found = co_await tree_.find(path);

@@ -29,7 +29,7 @@ struct BackupRequest {
 
 void settle(ClusterClient& cluster) {
   // What mounts have written comes in too. A cluster in trouble needs its backup most, so not at any price.
-  auto late = cluster.env().clock.timer().afterDelay(kSettleMs * kj::MILLISECONDS).then([]() {
+  auto late = cluster.env().clock.sleep(kSettleMs).then([]() {
     std::cerr << "dfs: a mount cannot flush its writes; the backup will not include them\n";
   });
   cluster.admin()

@@ -252,7 +252,7 @@ Task<Errno> Conversion::convertFile(Slot& slot, InodeId file, StoragePolicy poli
     } else if ((err != Errno::AGAIN && err != Errno::BUSY) || nowMs() >= beganMs_ + kStartingMs) {
       co_return err;
     }
-    co_await job_.remote().env().clock.timer().afterDelay(kConvertAgainMs * kj::MILLISECONDS);
+    co_await job_.remote().env().clock.sleep(kConvertAgainMs);
   }
   co_return Errno::OK;
 }

@@ -193,7 +193,7 @@ Task<void> PolicyWait::run(HeldInode top) {
       remindMs = nowMs() + std::max(kRemindMs, (nowMs() - beganMs_) / 4);
     }
     auto pauseMs = std::clamp((nowMs() - beganMs_) / 20, kWaitPauseMs, kRemindMs);
-    co_await job_.remote().env().clock.timer().afterDelay(pauseMs * kj::MILLISECONDS);
+    co_await job_.remote().env().clock.sleep(pauseMs);
   }
 }
 

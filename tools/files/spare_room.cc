@@ -24,8 +24,7 @@ Task<bool> SpareRoom::reserve(StoragePolicy policy, uint64_t bytes) {
   bool isCurrent = known.replicas != 0 && nowMs() < known.atMs + kMeasuredForMs;
   if (!isCurrent || (!fits() && known.atMs <= askedMs)) {
     auto reported = writtenBytes_;
-    if (reported != 0)
-      co_await job_.remote().env().clock.timer().afterDelay(kSpaceReportedMs * kj::MILLISECONDS);
+    if (reported != 0) co_await job_.remote().env().clock.sleep(kSpaceReportedMs);
     auto plan = co_await planPolicy(job_, root_, policy, top_);
     uint64_t replicas = std::max<uint8_t>(plan.after.replicas, 1);
     known = {replicas, reported + bytesBesideHistory(plan.after) * replicas, nowMs()};

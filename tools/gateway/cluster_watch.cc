@@ -43,7 +43,7 @@ Task<void> ClusterWatch::run() {
     there = answer.ok();
     if (there) heardMs_ = env_.clock.bootMs();
     heard_.wake();
-    co_await env_.clock.timer().afterDelay(kAskEveryMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kAskEveryMs);
   }
 }
 
@@ -55,7 +55,7 @@ Task<void> ClusterWatch::whenReady() {
   while (!ready()) {
     auto awayMs = env_.clock.bootMs() - heardMs_;
     if (awayMs >= patienceMs_) refuseAway();
-    auto over = env_.clock.timer().afterDelay((patienceMs_ - awayMs) * kj::MILLISECONDS);
+    auto over = env_.clock.sleep(patienceMs_ - awayMs);
     co_await heard_.next().exclusiveJoin(kj::mv(over));
   }
 }

@@ -70,7 +70,7 @@ kj::Promise<void> MirrorChannel::close() {
 Task<void> MirrorChannel::writeForever() {
   while (!isBroken_) {
     if (queued_.empty()) {
-      auto idle = clock_.timer().afterDelay(kHeartbeatMs * kj::MILLISECONDS);
+      auto idle = clock_.sleep(kHeartbeatMs);
       co_await idle.exclusiveJoin(queueChanged_.next());
     }
     if (queued_.empty()) encoder_.append(OutgoingMirrorMessage().root(), queued_);  // a heartbeat

@@ -90,13 +90,12 @@ Task<void> SshConnection::readErrors() {
 
 kj::Promise<std::string> SshConnection::endReason() {
   auto ended = std::exchange(readingErrors_, kj::READY_NOW).catch_([](kj::Exception&&) {});
-  return ended.exclusiveJoin(clock_.timer().afterDelay(kErrorWaitMs * kj::MILLISECONDS))
-      .then([this]() {
-        std::erase(errorText_, '\r');
-        std::string reason;
-        for (auto& line : split(errorText_, '\n')) reason += (reason.empty() ? "" : "; ") + line;
-        return reason;
-      });
+  return ended.exclusiveJoin(clock_.sleep(kErrorWaitMs)).then([this]() {
+    std::erase(errorText_, '\r');
+    std::string reason;
+    for (auto& line : split(errorText_, '\n')) reason += (reason.empty() ? "" : "; ") + line;
+    return reason;
+  });
 }
 
 }  // namespace dfs

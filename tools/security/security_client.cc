@@ -64,7 +64,7 @@ SecurityClient::SecurityClient(Env& env, kj::WaitScope& scope, std::vector<std::
 
 void SecurityClient::pause(uint64_t ms) {
   scope_.poll();  // the timer stands still while the loop does not run
-  env_.clock.timer().afterDelay(ms * kj::MILLISECONDS).wait(scope_);
+  env_.clock.sleep(ms).wait(scope_);
 }
 
 SecurityAnswer SecurityClient::askOnce(const Call& call) {

@@ -23,7 +23,7 @@ Task<void> GracePeriod::awaitStores() {
 
 Task<void> GracePeriod::awaitCacheExpiry(uint64_t expiryMs) {
   if (!holdersLogged_) co_return;
-  co_await clock_.timer().afterDelay((expiryMs - kj::min(expiryMs, startMs_)) * kj::MILLISECONDS);
+  co_await clock_.sleep(expiryMs - kj::min(expiryMs, startMs_));
   cachesExpired_ = true;
   endIfComplete();
 }

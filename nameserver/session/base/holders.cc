@@ -115,7 +115,7 @@ void Holders::enqueue(const Holder& holder, bool added) {
 
 Task<void> Holders::sweepForever() {
   for (;;) {
-    co_await env_.clock.timer().afterDelay(kHoldersSweepMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kHoldersSweepMs);
     auto nowMs = env_.clock.bootMs();
     for (auto& [key, record] : records_) {
       Holder holder{key.first, record.session, static_cast<bool>(key.second)};

@@ -139,7 +139,7 @@ void SessionTable::sendHint(kj::Promise<void> callback) {
 
 Task<void> SessionTable::nextTick() {
   auto dueMs = now() + kSessionTickMs;
-  co_await env_.clock.timer().afterDelay(kSessionTickMs * kj::MILLISECONDS);
+  co_await env_.clock.sleep(kSessionTickMs);
   // After a stall, timers fire before the messages that arrived meanwhile are read.
   if (now() > dueMs + kStandstillMs) noTimeoutsUntilMs_ = now() + kHearAgainMs;
 }

@@ -116,7 +116,7 @@ Task<void> ChangeService::announce() {
       KJ_IF_MAYBE(callback, session.callback)
         sessions_.sendHint(callback->watchedChangedRequest().send().ignoreResult());
     }
-    co_await clock_.timer().afterDelay(kWatchedGapMs * kj::MILLISECONDS);
+    co_await clock_.sleep(kWatchedGapMs);
   }
 }
 

@@ -134,7 +134,7 @@ Task<void> StorageCalls::announceViews() {
         sessions_.sendHint(request.send().ignoreResult());
       }
     }
-    co_await clock_.timer().afterDelay(kViewAnnouncementGapMs * kj::MILLISECONDS);
+    co_await clock_.sleep(kViewAnnouncementGapMs);
   }
 }
 

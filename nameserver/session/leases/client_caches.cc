@@ -106,8 +106,7 @@ kj::Promise<void> ClientCaches::prepareHandover() {
           callback->prepareHandoverRequest().send().ignoreResult().catch_([](kj::Exception&&) {}));
     }
   }
-  return kj::joinPromises(answers.releaseAsArray())
-      .exclusiveJoin(env_.clock.timer().afterDelay(kKernelMs * kj::MILLISECONDS));
+  return kj::joinPromises(answers.releaseAsArray()).exclusiveJoin(env_.clock.sleep(kKernelMs));
 }
 
 }  // namespace dfs

@@ -69,8 +69,7 @@ std::optional<std::vector<InodeId>> directoriesIn(Queries& queries, InodeId top,
 Task<void> awaitHolders(Clock& clock, LeaseTable& leases, std::vector<InodeId> inos) {
   // Resolves when each of these files has been taken again, or has lost its reservation.
   for (auto ino : inos) {
-    while (leases.holderOrReserver(ino) != leases.holder(ino))
-      co_await clock.timer().afterDelay(kReplayPollMs * kj::MILLISECONDS);
+    while (leases.holderOrReserver(ino) != leases.holder(ino)) co_await clock.sleep(kReplayPollMs);
   }
 }
 
@@ -182,7 +181,7 @@ Task<bool> LeaseBarrier::drainWithBreaks(InodeId top, Closures& closures, uint64
 }
 
 kj::Promise<bool> LeaseBarrier::endsWithin(uint64_t patienceMs, kj::Promise<void> work) {
-  auto late = env_.clock.timer().afterDelay(patienceMs * kj::MILLISECONDS);
+  auto late = env_.clock.sleep(patienceMs);
   return work.then([]() { return true; }).exclusiveJoin(late.then([]() { return false; }));
 }
 

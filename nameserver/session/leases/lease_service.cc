@@ -204,7 +204,7 @@ Task<void> LeaseService::recallBriefly(InodeId ino) {
   constexpr uint64_t kPatienceMs = 2'000;
   KJ_DEFER(askedBack_.erase(ino));
   kj::Promise<void> recalled = recall(ino);
-  co_await recalled.exclusiveJoin(clock_.timer().afterDelay(kPatienceMs * kj::MILLISECONDS));
+  co_await recalled.exclusiveJoin(clock_.sleep(kPatienceMs));
 }
 
 kj::Promise<bool> LeaseService::holderAnswers(InodeId ino, SessionId asking) {
@@ -216,7 +216,7 @@ kj::Promise<bool> LeaseService::holderAnswers(InodeId ino, SessionId asking) {
   if (callback == nullptr || sessions_.isUnresponsive(*holder)) return false;
   auto hint = callback->viewChangedRequest();  // every release answers it at once
   hint.setVersion(queries_.viewVersion());
-  auto late = clock_.timer().afterDelay(kPatienceMs * kj::MILLISECONDS);
+  auto late = clock_.sleep(kPatienceMs);
   return hint.send()
       .then([](auto&&) { return true; },
             [](kj::Exception&& e) { return e.getType() != kj::Exception::Type::DISCONNECTED; })

@@ -68,7 +68,7 @@ void Watches::died(SessionId id) {
   auto watcher = find(id);
   if (watcher == nullptr) return;
   watcher->untilMs = kj::min(watcher->untilMs, env_.clock.bootMs() + kKernelMs);
-  auto over = env_.clock.timer().afterDelay(kKernelMs * kj::MILLISECONDS);
+  auto over = env_.clock.sleep(kKernelMs);
   tasks_.add(over.then([who = kj::addRef(*watcher)]() mutable { who->attachedAgain.wake(); }));
 }
 
@@ -262,7 +262,7 @@ Task<void> Watches::drop(SessionId id, Drop what) {
     }
   });
   auto now = env_.clock.bootMs();
-  auto over = env_.clock.timer().afterDelay((until > now ? until - now : 0) * kj::MILLISECONDS);
+  auto over = env_.clock.sleep(until > now ? until - now : 0);
   auto any = answered.exclusiveJoin(kj::mv(over)).exclusiveJoin(watcher->attachedAgain.next());
   co_await kj::mv(any);
   if (watcher->attaches != attach || find(id) == nullptr) co_return;  // or tick() was first

@@ -268,10 +268,8 @@ TEST(Watches, ADeadClientMayBeForgottenWhileADropWaitsForIt) {
   ASSERT_TRUE(c.watches.mayKeep(kFirst, kFile));
   c.watches.ended(kFirst, false);
   auto change = c.watches.begin({{kFile, "", false}}, kSecond);
-  auto ticked = c.process->env.clock.timer()
-                    .afterDelay(500 * kj::MILLISECONDS)
-                    .then([&c]() { c.watches.tick(); })
-                    .eagerlyEvaluate(nullptr);
+  auto ticked =
+      c.process->env.clock.sleep(500).then([&c]() { c.watches.tick(); }).eagerlyEvaluate(nullptr);
   c.watches.died(kFirst);
   c.world.wait(change->forgotten());
   EXPECT_EQ(c.told.size(), 1u);

@@ -20,14 +20,14 @@ kj::Promise<std::optional<WriterReports::Report>> WriterReports::ask(InodeId ino
     report.isStuck = told.getIsStuck();
     return report;
   });
-  auto late = clock_.timer().afterDelay(kReportPatienceMs * kj::MILLISECONDS);
+  auto late = clock_.sleep(kReportPatienceMs);
   return answered.catch_([](kj::Exception&&) { return Result(); }).exclusiveJoin(late.then([]() {
     return Result();
   }));
 }
 
 kj::Promise<void> WriterReports::pause() {
-  return clock_.timer().afterDelay(kRecallSignMs * kj::MILLISECONDS);
+  return clock_.sleep(kRecallSignMs);
 }
 
 bool WriterReports::apply(const Report& report, InodeAttr& committed) {

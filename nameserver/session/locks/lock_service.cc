@@ -182,7 +182,7 @@ void LockService::wakeWaiters() {
 }
 
 kj::Promise<void> LockService::atMost(uint64_t ms, kj::Promise<void> wait) {
-  return wait.exclusiveJoin(clock_.timer().afterDelay(ms * kj::MILLISECONDS));
+  return wait.exclusiveJoin(clock_.sleep(ms));
 }
 
 // --- delegations (G13) ---

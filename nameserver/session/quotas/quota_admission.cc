@@ -138,7 +138,7 @@ Task<Errno> QuotaAdmission::checkClone(schema::Command::Reader command) {
         queries_.isAnswered(fromWire(command.getRequest())))
       co_return Errno::OK;
     if (env_.clock.bootMs() >= untilMs) co_return Errno::QUOTA;
-    co_await env_.clock.timer().afterDelay(kRoomPollMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kRoomPollMs);
   }
 }
 
@@ -168,11 +168,11 @@ Task<Errno> QuotaAdmission::checkSetxattr(SessionId session, schema::Command::Re
   auto full = quotaExceededBy(set);
   if (!full) co_return Errno::OK;
   auto untilMs = env_.clock.bootMs() + kRoomWaitMs;
-  auto late = env_.clock.timer().afterDelay(kRoomWaitMs * kj::MILLISECONDS);
+  auto late = env_.clock.sleep(kRoomWaitMs);
   co_await barrier_.recallDirectories(full, session).exclusiveJoin(kj::mv(late));
   while (quotaExceededBy(set) && !queries_.isAnswered(fromWire(command.getRequest()))) {
     if (env_.clock.bootMs() >= untilMs || queries_.counts().orphans == 0) co_return Errno::QUOTA;
-    co_await env_.clock.timer().afterDelay(kRoomPollMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kRoomPollMs);
   }
   co_return Errno::OK;
 }
@@ -193,14 +193,13 @@ kj::Promise<void> QuotaAdmission::awaitRemovals(SessionId session, const QuotaLe
   std::erase_if(recalledMs_,
                 [now](auto& one) { return now >= one.second + kRemovalsRecalledEveryMs; });
   if (!recalledMs_.emplace(full, now).second) return kj::READY_NOW;
-  return barrier_.recallDirectories(full, session)
-      .exclusiveJoin(env_.clock.timer().afterDelay(kRoomWaitMs * kj::MILLISECONDS));
+  return barrier_.recallDirectories(full, session).exclusiveJoin(env_.clock.sleep(kRoomWaitMs));
 }
 
 Task<void> QuotaAdmission::awaitReservations(InodeId from, InodeId to, Usage needed) {
   auto untilMs = env_.clock.bootMs() + kRoomWaitMs;
   while (env_.clock.bootMs() < untilMs && ledger_.reclaim(quotasOf(from, to), needed))
-    co_await env_.clock.timer().afterDelay(kRoomPollMs * kj::MILLISECONDS);
+    co_await env_.clock.sleep(kRoomPollMs);
 }
 
 Task<void> QuotaAdmission::reopenAfterMove(InodeId moved, kj::Own<LeaseBarrier::Closure> closure) {

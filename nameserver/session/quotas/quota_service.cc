@@ -31,7 +31,7 @@ Task<Errno> QuotaService::serve(TreeClient, Rpc::UsageParams::Reader params,
     // The second round finds the files whose creation was queued.
     auto recalled = barrier_.recallAll(directory).then(
         [this, directory]() { return barrier_.recallAll(directory); });
-    auto late = env_.clock.timer().afterDelay(kUsageSettleMs * kj::MILLISECONDS);
+    auto late = env_.clock.sleep(kUsageSettleMs);
     co_await recalled.exclusiveJoin(kj::mv(late));
   }
   describe(directory, results.initUsage());

@@ -65,7 +65,7 @@ Task<bool> SnapshotFence::advance() {
   }
   co_await fences_.advanceEpochs(EpochScope::ALL_CHAINS);
   auto view = cluster_.view().version;
-  while (!storesHave(view)) co_await env_.clock.timer().afterDelay(kFencePollMs * kj::MILLISECONDS);
+  while (!storesHave(view)) co_await env_.clock.sleep(kFencePollMs);
   advancing_ = {};
   advanced_.wake();
   // Each move restarts the resyncs, which a stream of removals must not starve.

@@ -31,7 +31,7 @@ StorageClass otherClass(StorageClass storageClass) {
 }  // namespace
 
 kj::Promise<void> Expiry::pause() {
-  return env_.clock.timer().afterDelay(kLookMs * kj::MILLISECONDS);
+  return env_.clock.sleep(kLookMs);
 }
 
 kj::Promise<void> Expiry::yield() {
@@ -149,8 +149,7 @@ Task<bool> Expiry::removedDataSuffices(StorageClass storageClass) {
   auto removed = bytesOfRemoved_() + cluster_.classSpace(storageClass).bytesJustDeleted;
   if (bytesLacking(storageClass, removed) != 0) co_return false;
   auto untilMs = env_.clock.bootMs() + kFreedWithinMs;
-  while (isFull(storageClass) && env_.clock.bootMs() < untilMs)
-    co_await env_.clock.timer().afterDelay(kBeatMs * kj::MILLISECONDS);
+  while (isFull(storageClass) && env_.clock.bootMs() < untilMs) co_await env_.clock.sleep(kBeatMs);
   co_return !isFull(storageClass);
 }
 

@@ -59,7 +59,7 @@ Task<void> OrphanReaper::run() {
   for (;;) {
     bool more = false;
     if (queries_.counts().orphans != 0) more = co_await reapSome();
-    if (!more) co_await env_.clock.timer().afterDelay(kReapIntervalMs * kj::MILLISECONDS);
+    if (!more) co_await env_.clock.sleep(kReapIntervalMs);
   }
 }
 
@@ -112,10 +112,8 @@ bool OrphanReaper::isWrittenBack(InodeId ino, uint64_t bytesFree) {
     return true;
   // The writer commits soon anyway (Y4), and a recall would double the cost of an unlink. It is
   // worth that only if others are waiting for space.
-  auto written =
-      bytesFree < kHeadroomBytes
-          ? kj::Promise<void>(leases_.recall(ino))
-          : env_.clock.timer().afterDelay((kPublishAfterMs + kReapIntervalMs) * kj::MILLISECONDS);
+  auto written = bytesFree < kHeadroomBytes ? kj::Promise<void>(leases_.recall(ino))
+                                            : env_.clock.sleep(kPublishAfterMs + kReapIntervalMs);
   auto& writeBack = writeBacks_[ino];
   writeBack.wait = attempt(kj::mv(written))
                        .then([&writeBack, ino](kj::Maybe<kj::Exception>&& failure) {

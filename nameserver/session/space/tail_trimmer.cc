@@ -25,7 +25,7 @@ bool isWorthTrimming(const View& view, const StoredExtent& stored, uint32_t kept
 }  // namespace
 
 kj::Promise<void> TailTrimmer::pause(uint64_t ms) {
-  return env_.clock.timer().afterDelay(ms * kj::MILLISECONDS);
+  return env_.clock.sleep(ms);
 }
 
 TailTrimmer::Classes TailTrimmer::shortClasses() {

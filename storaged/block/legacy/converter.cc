@@ -13,7 +13,7 @@ constexpr uint64_t kRoomRetryMs = 5'000;
 Task<void> Converter::awaitRoom() {
   // It may use half of the reserve, since the old index is larger than the new one and its sums.
   while (goesOn() && !parts_.room.fits(kRoomForConversionBytes, UINT64_MAX))
-    co_await parts_.env.clock.timer().afterDelay(kRoomRetryMs * kj::MILLISECONDS);
+    co_await parts_.env.clock.sleep(kRoomRetryMs);
 }
 
 Task<void> Converter::begin() {
@@ -23,7 +23,7 @@ Task<void> Converter::begin() {
     if (parts_.health.check(err, "making the new index") == Errno::OK) {
       co_await checkpointer_.beginConversion();
     } else {
-      co_await parts_.env.clock.timer().afterDelay(kRoomRetryMs * kj::MILLISECONDS);
+      co_await parts_.env.clock.sleep(kRoomRetryMs);
     }
   }
 }
@@ -54,7 +54,7 @@ Task<void> Converter::run() {
          hasMore && i < kConvertedAtOnce && clock.bootMs() < beganMs + kConvertingMsMax; ++i)
       hasMore = co_await convertNext();
     if (!hasMore) break;
-    co_await clock.timer().afterDelay((1 + clock.bootMs() - beganMs) * kj::MILLISECONDS);
+    co_await clock.sleep(1 + clock.bootMs() - beganMs);
     if (parts_.backlog() >= 1) co_await checkpointer_.awaitNext();
     co_await awaitRoom();
   }

@@ -45,8 +45,7 @@ struct LockBreaking : GroupHistory {
     for (;;) {
       auto err = co_await change(handle, how);
       if (err != Errno::OK) co_return err;
-      co_await client(0).process->env.clock.timer().afterDelay(world.random.between(1, 60) *
-                                                               kj::MILLISECONDS);
+      co_await client(0).process->env.clock.sleep(world.random.between(1, 60));
     }
   }
   Task<Errno> lockAndWrite(uint32_t i, FileHandle handle) {

@@ -78,7 +78,7 @@ TEST(RollbackHistories, F9ARenamedFileHasANameWheneverARollbackIsInterrupted) {
       ASSERT_EQ(c.get(user.tree.move(user.spot("f"), user.spot("g"), true)), Errno::OK);
     }
     kj::Promise<Errno> work = restoreSnapshot(user.tree, from, user.spot("/"), user.nobody);
-    auto late = user.host.env().clock.timer().afterDelay(rounds * kj::MILLISECONDS);
+    auto late = user.host.env().clock.sleep(rounds);
     ended = c.get(work.exclusiveJoin(late.then([]() { return Errno::INTR; }))) != Errno::INTR;
     c.pass(200);
     ASSERT_TRUE(user.spot("f").inode || user.spot("g").inode) << rounds;

@@ -48,7 +48,7 @@ Task<void> checkRoom(Call& call, FsStat quota, Usage needed, Usage pending) {
     room = Usage{quota.bytesFree + quota.bytesPast, quota.inodesFree}.less(pending);
     if (room.covers(needed)) co_return;
     if (tries == kRoomTries || needed.bytes > quota.bytes) break;
-    co_await call.tree.host().env().clock.timer().afterDelay(kRoomRetryMs * kj::MILLISECONDS);
+    co_await call.tree.host().env().clock.sleep(kRoomRetryMs);
     quota = co_await must(call.tree.vfs().statfs(quota.quota));
   }
   auto amount = [ofBytes = needed.bytes > room.bytes](Usage usage) {

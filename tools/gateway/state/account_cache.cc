@@ -26,7 +26,7 @@ Task<std::optional<AccountState>> AccountCache::find(std::string key, Identity i
   }
   if (entry.state && nowMs - entry.askedMs < ageMsMax) co_return entry.state;
   kj::Promise<void> answer = renewed(key);
-  co_await answer.exclusiveJoin(clock_.timer().afterDelay(patienceMs_ * kj::MILLISECONDS));
+  co_await answer.exclusiveJoin(clock_.sleep(patienceMs_));
   auto& latest = entries_[key];
   if (latest.askedMs + kAccountStaleMs <= nowMs) co_return std::nullopt;
   co_return latest.state;

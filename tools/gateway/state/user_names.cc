@@ -32,7 +32,7 @@ template <typename T> kj::Promise<std::optional<T>> UserNames::ask(kj::Function<
                     .then([](T found) { return std::optional<T>(kj::mv(found)); })
                     .fork();
   lookups_.add(answer.addBranch().ignoreResult().attach(kj::defer([this]() { --pending_; })));
-  auto late = clock_.timer().afterDelay(kNameLookupMs * kj::MILLISECONDS);
+  auto late = clock_.sleep(kNameLookupMs);
   return answer.addBranch().exclusiveJoin(late.then([]() { return std::optional<T>(); }));
 }
 
