@@ -73,6 +73,9 @@ for backup in "$old"/*.dump; do
   "$DFS" load "$backup" --data "$disks/name1" --yes > /dev/null
   "$DFS_MOUNT" "$ROOT/m" --data "$disks"
   expect_format 17 "after a load"
+  # The backup is from a later start of the cluster than these disks are (C11).
+  until_true 30 sh -c "'$DFS' status '$ROOT/m' | grep -c STORE_DISK_OLDER | grep -qx 2" || fail "the older disks go unnoticed"
+  for store in store1 store2; do "$DFS" give-up-disk "$store" --nameserver "unix:$disks/run/name1.sock" --yes > /dev/null; done
   same "${backup%.dump}.manifest" "after a load"
   "$DFS" umount "$ROOT/m"
 done
