@@ -465,7 +465,12 @@ Task<kj::Own<Connection>> SimCluster::dialLeader() {
   constexpr uint64_t kElectionMs = 3'000;
   for (uint64_t ms = 0; nameservers() > 1 && !leader() && ms < kElectionMs; ms += kSliceMs)
     co_await world.time.timer.afterDelay(kSliceMs * kj::MILLISECONDS);
-  co_return co_await dialTo(nameAddress(leader().value_or(0)));
+  // If none serves, a leader that has halted knows why, so the tools prefer it too.
+  uint32_t halted = 0;
+  for (uint32_t i = 0; i < nameservers(); ++i) {
+    if (member(i) != nullptr && member(i)->mustRecover()) halted = i;
+  }
+  co_return co_await dialTo(nameAddress(leader().value_or(halted)));
 }
 
 Task<View> SimCluster::askView() {
