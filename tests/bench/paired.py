@@ -54,14 +54,15 @@ def run_step(address, command):
 class Run:
     """One build's cluster and workload."""
 
-    def __init__(self, build, root, rows):
+    def __init__(self, build, options, root, rows):
         os.mkdir(root)
         self.root = root
         self.listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self.listener.bind(f"{root}/steps")
         self.listener.listen()
         self.listener.settimeout(0.5)
-        env = dict(os.environ, DFS_BUILD=build, PEERS_ROOT=root, BENCH_WRAP=f"{sys.executable} {SELF} --step {root}/steps")
+        env = dict(os.environ, DFS_BUILD=build, DFS_OPTION=options, PEERS_ROOT=root,
+                   BENCH_WRAP=f"{sys.executable} {SELF} --step {root}/steps")
         with open(f"{root}/log", "w") as log:
             self.process = subprocess.Popen([*WITH_OWN_NAMESPACES, f"{os.path.dirname(SELF)}/peers.sh", "bench", "dfs", *rows],
                                             env=env, stdout=subprocess.PIPE, stderr=log)
@@ -94,10 +95,10 @@ class Run:
 
 
 def run_round(builds, rows):
-    """Yields each step's name, and how much more efficient the second build was."""
+    """Yields each step's name, and how much more efficient the second build was. A build is a directory and its mount options."""
     with tempfile.TemporaryDirectory(prefix="dfs-paired-", dir="/var/tmp") as top, contextlib.ExitStack() as stack:
         os.chmod(top, 0o755)  # some steps run as other users
-        runs = [stack.enter_context(contextlib.closing(Run(build, f"{top}/{n}", rows))) for n, build in enumerate(builds)]
+        runs = [stack.enter_context(contextlib.closing(Run(*build, f"{top}/{n}", rows))) for n, build in enumerate(builds)]
         while True:
             with contextlib.ExitStack() as started:
                 steps = [started.enter_context(step) for step in map(Run.next_step, runs) if step]
@@ -116,6 +117,7 @@ def main():
     parser.add_argument("new", help="another; a ratio above 1 means that this one is faster")
     parser.add_argument("rows", nargs="*", help="groups or rows of workload.sh (all)")
     parser.add_argument("--rounds", type=int, default=8, help="an even number (8)")
+    parser.add_argument("--old-options", default="recover", help="the mount options of the old build (recover, as for the new one)")
     args = parser.parse_args()
     if args.rounds < 2 or args.rounds % 2:
         parser.error("--rounds must be even and at least 2, so that each build goes first equally often")
@@ -123,7 +125,7 @@ def main():
     logs = collections.defaultdict(list)
     for number in range(args.rounds):
         order = -1 if number % 2 else 1
-        for name, ratio in run_round([args.old, args.new][::order], args.rows):
+        for name, ratio in run_round([(args.old, args.old_options), (args.new, "recover")][::order], args.rows):
             logs[name].append(order * math.log(ratio))
             print(f"round {number + 1}: {name} {ratio ** order:.3f}", file=sys.stderr)
     print("| step | geometric mean | standard error |\n|---|--:|--:|")
