@@ -175,6 +175,10 @@ class Conversion(OneMachine):
         retry(cluster.mount.start)
         self.check(cluster.mount.path)  # ends the session of a killed mount, which health warns of
         self.await_work()
+        if len(cluster.machines) == 1:
+            # The stores take their new host name one by one, so a leader may have seen them on two machines.
+            wait_until('all stores have moved', lambda: len({store['host'] for store in retry(cluster.status)['stores']}) == 1, 0.2)
+            cluster.dfs('node', 'accept', '--yes')
         cluster.await_health()
         if (found := json.loads(cluster.dfs('upgrade', 'status', '--json'))['format']) != 17:
             raise Failure(f'the metadata has format {found}')
