@@ -87,7 +87,8 @@ else()
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   link_libraries(PkgConfig::JEMALLOC)
   # The system's C++ library is usually older than the compiler's, and mount(8) or systemd would not find the latter.
-  add_link_options(-static-libstdc++)
+  # Shared libraries still load the system's. They must throw through the program's copy, or the count of uncaught exceptions goes wrong.
+  add_link_options(-static-libstdc++ LINKER:--export-dynamic-symbol=__cxa_*)
 endif()
 
 # Most compile time goes into library headers and their templates. So these are precompiled, and the sources of a folder are compiled

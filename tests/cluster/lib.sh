@@ -11,6 +11,8 @@ PROCESSES=(/usr/bin/python3 -S -I "$here/lib/processes.py")
 [ $$ != 1 ] || export TEST_REAPER=1 # the first process of a PID namespace adopts orphans anyway
 [[ ${TEST_REAPER:-} = @($$|$PPID) ]] || exec "${PROCESSES[@]}" run "$BASH" "-h${-//[^x]/}" "$0" "$@"
 
+cmake_of_the_build=$(command -v cmake || true) # The one in /usr/bin may be too old.
+cmake() { "$cmake_of_the_build" "$@"; }
 PATH=/usr/bin:/bin:$PATH # a wrapper around python3, as pyenv has it, takes longer than some tests wait
 DFS_BUILD=${DFS_BUILD:-$here/../../build/release}
 DFS=$DFS_BUILD/tools/dfs
