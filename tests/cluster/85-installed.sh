@@ -9,7 +9,9 @@ cmake --build "$ROOT/build" --target man > /dev/null
 # As if it were built there.
 for program in fuse-client/dfs-mount nameserver/dfs-nameserver storaged/dfs-storaged tools/dfs tools/dfs-http; do
   cp "$DFS_BUILD/$program" "$ROOT/build/$program"
-  ldd -u "$DFS_BUILD/$program" || fail "$program links a library that it does not use, and the package would depend on it"
+  # The static C++ library names the loader, which every program has anyway.
+  ! { ldd -u "$DFS_BUILD/$program" || true; } | grep -v /ld-linux | grep / ||
+    fail "$program links a library that it does not use, and the package would depend on it"
 done
 DESTDIR=$ROOT/system cmake --install "$ROOT/build" > "$ROOT/out" 2>&1 || fail "$(tail "$ROOT/out")"
 cd "$ROOT/system"
