@@ -400,6 +400,7 @@ TEST(CommandCosts, ParallelDirectWritesShareTheirRpcs) {
   CommandCosts c;
   c.configureClient = [](uint32_t, VfsOptions& options) { options.parallelDirectWrites = true; };
   c.remount();
+  c.client(0).kernel->traits().release = KernelTraits::LINUX_6_12;  // Linux 6.1 cannot do this.
   auto made = *c.get(c.vfs(0).create(kRootInode, "f", 0644, O_RDWR | O_CREAT | O_DIRECT, {}));
   ASSERT_TRUE(made.opened.parallelWrites);
   SetAttr size{.size = true, .to = {.size = kThreads * kPageBytes}};
