@@ -83,7 +83,7 @@ bool readPiece(Bytes body, DumpInfo& info, Kv* into, LogPosition* position = nul
   auto piece = message.getRoot<Piece>();
   KJ_REQUIRE(piece.isHead() || info.cluster,
              "this backup is damaged at its start; use another one");
-  auto take = [&](KvTable table, Bytes key, kj::Maybe<Bytes> value) {
+  auto take = [&](KvTable table, Bytes key, const kj::Maybe<Bytes>& value) {
     loadRecord(table, key, value, info, into);
   };
   if (piece.isHead()) {
@@ -145,7 +145,7 @@ template <typename Fill> void DumpWriter::frame(kj::Vector<kj::byte>& out, Fill 
 
 void DumpWriter::addRecords(kj::Vector<kj::byte>& out) {
   RecordRunWriter run;
-  auto take = [&](KvTable table, Bytes key, kj::Maybe<Bytes> value) {
+  auto take = [&](KvTable table, Bytes key, const kj::Maybe<Bytes>& value) {
     if (!position_ && meta::isSecret(table, key)) return;  // only other name servers get them (A2)
     run.add(table, key, value);
   };

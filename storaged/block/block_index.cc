@@ -61,7 +61,7 @@ void BlockIndex::survey() {
 void BlockIndex::placeSums(BlockId block) {
   auto record = KJ_ASSERT_NONNULL(peek(block));
   sumSlots_.place(block, pool_.take(kSumsKind), *record.sums);
-  put(block, kj::mv(record));
+  put(block, record);
 }
 
 Task<void> BlockIndex::prepareCommitInPause() {
@@ -190,7 +190,7 @@ Task<std::optional<BlockSums>> BlockIndex::restoreSums(BlockId block, BlockRecor
     listener_.survived(what + ", and were restored from its data");
     abandonedSlots_.push_back(std::exchange(now->sums->slot, 0));
     sumSlots_.change(block, *sums);
-    put(block, kj::mv(*now));
+    put(block, *now);
     co_return sums;
   }
   if (unrestorableSums_.size() < kUnrestorableSumsMax &&
@@ -256,7 +256,7 @@ Layout BlockIndex::apply(const Intent& intent, BlockSums before) {
   if (intent.kind == Intent::Kind::PUT) {
     ++blockCount_;
     digests_.toggle(block, record);
-    put(block, kj::mv(record));
+    put(block, record);
   } else {
     kv_.erase(kRecordTable, bytesOf(recordKey(block)));
     uncertain_.erase(block);
@@ -283,7 +283,7 @@ void BlockIndex::convert(BlockId block) {
     replaceSums(block, {}, *record,
                 groups_.load(block, KJ_ASSERT_NONNULL(peek(block)), ~UnitSet()));
     digests_.toggle(block, *record);
-    put(block, kj::mv(*record));
+    put(block, *record);
     --unconverted_;
   }
 }
@@ -298,7 +298,7 @@ bool BlockIndex::markCommitted(BlockId block, BlockVersion at) {
   auto found = peek(block);
   KJ_IF_MAYBE(record, found) {
     if (record->at != at || std::exchange(record->committed, true)) return false;
-    put(block, kj::mv(*record));
+    put(block, *record);
     return true;
   }
   return false;
@@ -310,10 +310,10 @@ void BlockIndex::markShared(BlockId block) {
   auto after = before;
   after.shared = true;
   account(block, before, after);
-  put(block, kj::mv(after));
+  put(block, after);
 }
 
-void BlockIndex::put(BlockId block, BlockRecord record) {
+void BlockIndex::put(BlockId block, const BlockRecord& record) {
   kv_.put(kRecordTable, bytesOf(recordKey(block)), bytesOf(encode(record)));
   dirty_ = true;
   if (record.committed && !record.doubtful) {

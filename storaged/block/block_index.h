@@ -87,7 +87,7 @@ class BlockIndex {
 
  private:
   void survey();
-  void put(BlockId block, BlockRecord record);
+  void put(BlockId block, const BlockRecord& record);
   void replaceSums(BlockId block, const BlockRecord& before, BlockRecord& after, BlockSums sums);
   void account(BlockId block, const BlockRecord& before, const BlockRecord& after);
   Task<std::optional<BlockSums>> restoreSums(BlockId block, BlockRecord record);
