@@ -189,6 +189,9 @@ Task<void> LeaseRecalls::releaseSuspended(kj::Own<File> file, std::set<ChainId> 
   co_await kernel_.invalidated();
   signs = nullptr;
   bool reserves = file->recovering();
+  // The lease is kept, and so claimed from a new leader, until the file is known to be reserved.
+  if (reserves && era == session_.era() && file->held())
+    co_await sendRelease(file->ino(), file->leaseSequence(), true);
   if (era == session_.era() && file->held()) {
     blockIds_.discard(kj::mv(unpublished));
     co_await release(kj::addRef(*file), reserves);

@@ -45,6 +45,26 @@ TEST(PowerCutHistories, S8NoLookupCachesAFileBetweenItsReleaseAndItsReplay) {
   c.expectWhole(file, "f", "1s 2n");
 }
 
+TEST(PowerCutHistories, S8WritesThatAreInterruptedWithoutANameServerAreNotOvertaken) {
+  CutHistory c;
+  auto file = c.synced("f", "s");
+  c.markStores();
+  ASSERT_EQ(c.append(file.opened.handle, "nn"), Errno::OK);
+  c.cutStores();
+  ASSERT_TRUE(c.waitHealthy(3'000)) << c.trouble();
+  c.killNames();
+  // The mount learns of the loss while it cannot reserve the file.
+  auto syncing = c.client(0).call(c.vfs(0).fsync(file.attr.ino, false, file.opened.handle));
+  c.pass(1'000);
+  c.isolate(c.clientName(0));
+  c.startNames();
+  auto asking = c.client(1).call(c.vfs(1).getattr(file.attr.ino));
+  c.pass(2'000);
+  c.unisolate(c.clientName(0));
+  EXPECT_EQ(c.get(kj::mv(asking))->size, 3U);
+  c.expectWhole(file, "f", "1s 2n");
+}
+
 TEST(PowerCutHistories, S8AListingOfTheTrashWaitsForAReplay) {
   CutHistory c;
   ASSERT_TRUE(c.get(c.vfs(0).past().keep(kRootInode, {7, 0}, {})).ok());
