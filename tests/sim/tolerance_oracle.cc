@@ -99,7 +99,8 @@ void ToleranceOracle::sample() {
     auto [promise, isNew] = promises.try_emplace({id.chain(), form.code});
     if (isNew) {
       auto now = promisedFor(cluster, id, form.code);
-      auto replicas = form.code ? 0 : cluster.view().chains.at(id.chain()).replicas;
+      // A chain has another replica count than its pool while that changes.
+      auto replicas = form.code ? 0 : now.disks + 1;
       auto& most = highestPromises_[{form.code, replicas}];
       most = {now.disks, std::max(most.hosts, now.hosts), std::max(most.zones, now.zones)};
       promise->second = most;
