@@ -14,6 +14,20 @@ bool anyTakenBy(const LockRanges& ranges, uint32_t pid) {
   return std::ranges::any_of(ranges.all(), [pid](auto& range) { return range.pid == pid; });
 }
 
+// After a crash or a failover, only a read lock was claimed where the call had lowered a write lock.
+// No other owner can have written there, so the write lock is taken back unless one is reading.
+Task<void> regainLowered(Session& session, LockClient& server, LockHolders& holders,
+                         LockHolders::Holder& holder, LockHolders::Operation& op) {
+  if (!op.unknown) co_return;
+  for (auto& range : op.lowered.all()) {
+    if (!session.attached()) co_await session.whenAttached();
+    if (op.lost || !holder.held.covers(range.span, LockKind::READ)) continue;
+    auto lock = holder.lockOn(range);
+    auto answer = co_await server.lock(lock, false, 0);
+    if (answer.orDefault(Errno::IO) == Errno::OK && !op.lost) holders.hold(holder, lock);
+  }
+}
+
 }  // namespace
 
 class Locks::Asker {
@@ -301,6 +315,8 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
     holders_.forget(*holder);
   });
   auto err = Errno::INTR;
+  std::vector<LockRanges::Range>
+      split;  // An unlock of it needs another range, which may be refused.
   while (!op->givenUp()) {
     KJ_IF_MAYBE(earlier, inTheWay(*holder, *op)) {
       if (earlier->wait) callBack(*earlier);
@@ -314,8 +330,10 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
       co_await kj::mv(changed);
       continue;
     }
+    if (!op->takes() && holder->held.splits(op->lock.span)) split = holder->held.in(op->lock.span);
     err = co_await send(*holder, *op);
     if (err != Errno::INTR || !std::exchange(op->calledBack, false)) break;
+    if (op->unknown) co_await regainLowered(session_, server_, holders_, *holder, *op);
     refused(*holder, *op);
     leave();
     holder->ops.push_back(kj::addRef(*op));
@@ -323,9 +341,14 @@ Task<void> Locks::run(kj::Own<Holder> holder, kj::Own<Operation> op) {
   }
   if (!op->takes()) {
     if (!op->breaks) holders_.forgetLost(*holder, op->lock.span);
+    if (err != Errno::OK && !op->told && !op->unknown && !op->lost) {
+      for (auto& range : split) holders_.hold(*holder, holder->lockOn(range));
+    }
     op->tell(err);
     co_return;
   }
+  if (op->unknown && (err != Errno::OK || op->told))
+    co_await regainLowered(session_, server_, holders_, *holder, *op);
   if (err != Errno::OK) {
     if (!op->lost) refused(*holder, *op);
     op->tell(err);

@@ -290,7 +290,7 @@ TEST(CrashRecoveryHistories, U8AnyNumberOfLockedRangesIsKept) {
 }
 
 TEST(CrashRecoveryHistories, U7AWaitToTurnAWriteLockIntoAWiderReadLockGoesOn) {
-  for (bool isRefused : {false, true}) {
+  for (auto [isRefused, isRead] : {std::pair(false, false), {true, false}, {true, true}}) {
     RecoveringHistory c;
     auto mine = c.make(0, "f").opened.handle, theirs = c.open(1, "f");
     ASSERT_EQ(c.lock(0, mine, LockKind::WRITE, {0, 9}), Errno::OK);
@@ -301,15 +301,28 @@ TEST(CrashRecoveryHistories, U7AWaitToTurnAWriteLockIntoAWiderReadLockGoesOn) {
       c.pass(2'000);
       c.crash();
     }
+    if (isRead) ASSERT_EQ(c.lock(1, theirs, LockKind::READ, {0, 0}), Errno::OK);
     auto repeated = c.client(0).call(c.vfs(0).lock(mine, wider, !isRefused, kj::NEVER_DONE));
     c.pass(2'000);
     EXPECT_EQ(c.lock(1, theirs, LockKind::WRITE, {9, 9}), Errno::AGAIN);
-    // After a refusal the program takes its write lock for granted, but others may have read.
-    EXPECT_EQ(c.write(0, mine, "text"), isRefused ? Errno::IO : Errno::OK);
+    // After a refusal the program takes its write lock for granted.
+    EXPECT_EQ(c.write(0, mine, "text"), isRead ? Errno::IO : Errno::OK);
+    if (isRefused && !isRead) EXPECT_EQ(c.lock(1, theirs, LockKind::READ, {9, 9}), Errno::AGAIN);
     ASSERT_EQ(c.lock(1, theirs, LockKind::NONE), Errno::OK);
     c.pass(100);
     EXPECT_EQ(c.lock(1, theirs, LockKind::WRITE, {19, 19}), isRefused ? Errno::OK : Errno::AGAIN);
   }
+}
+
+TEST(CrashRecoveryHistories, U8AnUnlockThatWasRefusedIsNotCarriedOutByACrash) {
+  RecoveringHistory c;
+  auto mine = c.make(0, "f").opened.handle, theirs = c.open(1, "f");
+  ASSERT_EQ(c.lock(0, mine, LockKind::WRITE, {0, 4}), Errno::OK);
+  uint64_t at = 10;
+  while (c.lock(0, mine, LockKind::WRITE, {at, at}) == Errno::OK) at += 2;
+  ASSERT_NE(c.lock(0, mine, LockKind::NONE, {2, 2}), Errno::OK);
+  c.crash();
+  EXPECT_EQ(c.lock(1, theirs, LockKind::READ, {2, 2}), Errno::AGAIN);
 }
 
 TEST(CrashRecoveryHistories, U7ALateSuccessorFailsTheDescriptorsOfItsLocks) {
