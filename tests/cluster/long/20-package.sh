@@ -212,7 +212,7 @@ after_quickstart() {
     files_are_there $n
     none_is_older $n
   done
-  must 1 "pgrep -u dfs -f '^/usr/bin/dfs-nameserver --user dfs'; pgrep -f '^/usr/bin/dfs-storaged .*--name edited'"
+  must 1 "pgrep -u root -f '^/usr/bin/dfs-nameserver --user dfs'; pgrep -f '^/usr/bin/dfs-storaged .*--name edited'"
   switch_off
 }
 
